@@ -26,7 +26,7 @@ switch (args)
         root.Subcommands.Add(StartCommand.Create());
         break;
     default:
-        OtherVerbs.AddTo(root);
+        CommandRegistration.AddTo(root);
         root.Subcommands.Add(NetCommand.Create());
         root.Subcommands.Add(McpCommand.Create());
         break;
@@ -40,21 +40,21 @@ if (parsed.Errors.Count > 0)
         parsed.CommandResult.Command == root
             ? []
             : parsed.CommandResult.Command.Parents.OfType<Command>().Where(c => c != root).Append(parsed.CommandResult.Command).Select(c => c.Name);
-    var verb = string.Join(' ', names.Prepend("hyperspace"));
+    var commandPath = string.Join(' ', names.Prepend("hyperspace"));
 
     // The parser lists the allowed values on separate lines. Join them into one line.
     var errors = string.Join(
         ' ',
         parsed.Errors.Select(e => e.Message).Distinct().SelectMany(m => m.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
     );
-    var usage = CommandException.Usage($"{MisspelledOptions.Unmatched(parsed) ?? HiddenPasswords.In(errors)} See '{verb} --help'.");
-    return CommonOptions.Fail(usage, args.Contains(CommonOptions.Json.Name));
+    var usage = CommandException.Usage($"{MisspelledOptions.GetSuggestion(parsed) ?? PasswordRedactor.Redact(errors)} See '{commandPath} --help'.");
+    return CommonOptions.ReportFailure(usage, args.Contains(CommonOptions.Json.Name));
 }
 
 if (Console.IsOutputRedirected)
 {
     // The output is not a terminal, so do not wrap lines.
-    AnsiConsole.Profile.Width = Print.Unlimited;
+    AnsiConsole.Profile.Width = Print.UnlimitedWidth;
 }
 
 // Allow more time than the host needs to stop. The default of 2 s would interrupt a graceful shutdown.

@@ -99,45 +99,45 @@ internal sealed class ApiClient : IDisposable
     /// which stays open until the call returns a result, so that the call can be retried. A retry with a different budget gets a new session if the first
     /// session has ended or its budget is too small.
     /// </summary>
-    public async Task<JsonNode?> InSessionAsync(
-        string? given,
+    public async Task<JsonNode?> CallInSessionAsync(
+        string? sessionId,
         string budget,
         Func<string, Task<JsonNode?>> call,
         CancellationToken cancellationToken,
         string? idempotencyKey = null
     )
     {
-        if (given is not null)
+        if (sessionId is not null)
         {
-            return await call(given);
+            return await call(sessionId);
         }
 
         if (idempotencyKey is null)
         {
-            return await InOwnSessionAsync(await BeginAsync(budget, null, cancellationToken), call, endsAnyhow: true);
+            return await CallAndEndSessionAsync(await BeginSessionAsync(budget, null, cancellationToken), call, endOnFailure: true);
         }
 
         string id;
         try
         {
-            id = await BeginAsync(budget, idempotencyKey, cancellationToken);
+            id = await BeginSessionAsync(budget, idempotencyKey, cancellationToken);
         }
         catch (CommandException e) when (e.Code == ErrorCodes.Conflict)
         {
             try
             {
-                return await InOwnSessionAsync(StateMethods.SessionIdOf(idempotencyKey), call, endsAnyhow: false);
+                return await CallAndEndSessionAsync(StateMethods.DeriveSessionId(idempotencyKey), call, endOnFailure: false);
             }
             catch (CommandException failed) when (failed.Code is ErrorCodes.BudgetExceeded or ErrorCodes.SessionEnded)
             {
-                id = await BeginAsync(budget, $"{idempotencyKey} {budget}", cancellationToken);
+                id = await BeginSessionAsync(budget, $"{idempotencyKey} {budget}", cancellationToken);
             }
         }
 
-        return await InOwnSessionAsync(id, call, endsAnyhow: false);
+        return await CallAndEndSessionAsync(id, call, endOnFailure: false);
     }
 
-    private async Task<string> BeginAsync(string budget, string? idempotencyKey, CancellationToken cancellationToken)
+    private async Task<string> BeginSessionAsync(string budget, string? idempotencyKey, CancellationToken cancellationToken)
     {
         var terms = new JsonObject
         {
@@ -147,26 +147,26 @@ internal sealed class ApiClient : IDisposable
         return (await CallAsync("state.begin", terms, cancellationToken))!["id"]!.GetValue<string>();
     }
 
-    private async Task<JsonNode?> InOwnSessionAsync(string id, Func<string, Task<JsonNode?>> call, bool endsAnyhow)
+    private async Task<JsonNode?> CallAndEndSessionAsync(string id, Func<string, Task<JsonNode?>> call, bool endOnFailure)
     {
-        var isAnswered = false;
+        var hasResult = false;
         try
         {
             var result = await call(id);
-            isAnswered = true;
+            hasResult = true;
             return result;
         }
         finally
         {
-            if (isAnswered || endsAnyhow)
+            if (hasResult || endOnFailure)
             {
-                await EndAsync(id);
+                await EndSessionAsync(id);
             }
         }
     }
 
     /// <summary>Ends a session. A failure is only printed, so that it does not hide the call's result or error.</summary>
-    private async Task EndAsync(string id)
+    private async Task EndSessionAsync(string id)
     {
         try
         {

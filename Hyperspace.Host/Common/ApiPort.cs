@@ -14,8 +14,8 @@ namespace Hyperspace.Host.Common;
 /// </summary>
 /// <param name="options">The peer's options.</param>
 /// <param name="port">The port to listen on, or 0 for any free port.</param>
-/// <param name="usualPort">The default API port, which clients use when no port is specified.</param>
-internal sealed class ApiPort(PeerOptions options, int port, int usualPort = PeerOptions.DefaultApiPort) : IAsyncDisposable
+/// <param name="defaultPort">The default API port, which clients use when no port is specified.</param>
+internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = PeerOptions.DefaultApiPort) : IAsyncDisposable
 {
     /// <summary>The name of the file in the data directory that holds the process id while the process is a follower.</summary>
     public const string StandbyFileName = "standing-by";
@@ -23,12 +23,12 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
     private readonly string _standbyFile = Path.Combine(options.DataDirectory, StandbyFileName);
     private readonly string _urlFile = Path.Combine(options.DataDirectory, PeerLocation.UrlFileName);
     private ApiRequestForwarder? _forwarder;
-    private ApiRequestForwarder? _usual;
-    private bool _isTaken;
+    private ApiRequestForwarder? _defaultPortForwarder;
+    private bool _isPortInUse;
 
     /// <summary>Marks this process as a follower and, if a cluster listen address is configured, starts forwarding API connections to the leader.</summary>
     /// <param name="warn">Receives a warning if the port is unavailable. Failover to this process still works in that case.</param>
-    public void Forward(Action<string> warn)
+    public void StartForwarding(Action<string> warn)
     {
         // Clients that read this directory must not mistake this process for the leader or use a stale URL.
         PrivateFiles.Write(_standbyFile, Encoding.UTF8.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture)));
@@ -42,32 +42,32 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
         {
             var socket = Bind();
             _forwarder = new ApiRequestForwarder(socket, status, options.DataDirectory, TimeProvider.System);
-            Show(new Uri($"http://{socket.LocalEndPoint}"));
+            PublishUrl(new Uri($"http://{socket.LocalEndPoint}"));
         }
         catch (CommandException e)
         {
-            _isTaken = true;
+            _isPortInUse = true;
             warn($"The API is unavailable on this process while it is a follower. {e.Message}");
         }
     }
 
     /// <summary>Returns the listening socket for the API server. A socket that was used for forwarding is handed over without being closed.</summary>
     /// <exception cref="CommandException">The port is unavailable.</exception>
-    public async Task<Socket> TakeAsync()
+    public async Task<Socket> AcquireSocketAsync()
     {
         File.Delete(_standbyFile);
         if (_forwarder is not null)
         {
-            var own = await _forwarder.HandOverAsync();
-            TakeUsualPort((IPEndPoint)own.LocalEndPoint!);
-            return own;
+            var local = await _forwarder.HandOverAsync();
+            AcquireDefaultPort((IPEndPoint)local.LocalEndPoint!);
+            return local;
         }
 
         try
         {
             return Bind();
         }
-        catch (CommandException) when (_isTaken)
+        catch (CommandException) when (_isPortInUse)
         {
             // Another follower holds the port. Running the peer matters more than the port number, and clients read the URL from the file.
             return Bind(0);
@@ -75,32 +75,32 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
     }
 
     /// <summary>Writes the API's URL to the data directory so that clients can find it.</summary>
-    public void Show(Uri url) => PrivateFiles.Write(_urlFile, Encoding.UTF8.GetBytes(url.ToString()));
+    public void PublishUrl(Uri url) => PrivateFiles.Write(_urlFile, Encoding.UTF8.GetBytes(url.ToString()));
 
     /// <summary>Releases the default port for the next leader, if this process holds it in addition to its own port.</summary>
-    public ValueTask LeaveUsualPortAsync() => Interlocked.Exchange(ref _usual, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public ValueTask ReleaseDefaultPortAsync() => Interlocked.Exchange(ref _defaultPortForwarder, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     /// <summary>Stops forwarding and deletes the URL file and the follower marker file.</summary>
     public async ValueTask DisposeAsync()
     {
-        await LeaveUsualPortAsync();
+        await ReleaseDefaultPortAsync();
         await (_forwarder?.DisposeAsync() ?? ValueTask.CompletedTask);
         File.Delete(_standbyFile);
         File.Delete(_urlFile);
     }
 
     /// <summary>Also listens on the default port. The previous leader may have used it, and some clients connect only to that port.</summary>
-    private void TakeUsualPort(IPEndPoint own)
+    private void AcquireDefaultPort(IPEndPoint local)
     {
-        if (port != usualPort || own.Port == usualPort)
+        if (port != defaultPort || local.Port == defaultPort)
         {
             return;
         }
 
         try
         {
-            _usual = new ApiRequestForwarder(Bind(usualPort), options.Database!.Status, options.DataDirectory, TimeProvider.System);
-            _usual.ForwardToLocalApi(own);
+            _defaultPortForwarder = new ApiRequestForwarder(Bind(defaultPort), options.Database!.Status, options.DataDirectory, TimeProvider.System);
+            _defaultPortForwarder.ForwardToLocalApi(local);
         }
         catch (CommandException)
         {
@@ -118,7 +118,7 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
         {
             return Bind(port);
         }
-        catch (CommandException) when (port == usualPort && options.Database?.Cluster is not null)
+        catch (CommandException) when (port == defaultPort && options.Database?.Cluster is not null)
         {
             return Bind(0);
         }

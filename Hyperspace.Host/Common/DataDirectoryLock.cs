@@ -20,7 +20,7 @@ internal sealed class DataDirectoryLock : IDisposable
     /// <summary>Locks a data directory until the returned object is disposed.</summary>
     /// <exception cref="CommandException">Another process holds the lock.</exception>
     /// <exception cref="IOException">The lock file cannot be created.</exception>
-    public static DataDirectoryLock Take(string dataDirectory)
+    public static DataDirectoryLock Acquire(string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, FileName);
         try

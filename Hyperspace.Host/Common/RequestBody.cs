@@ -12,14 +12,14 @@ namespace Hyperspace.Host.Common;
 internal static class RequestBody
 {
     /// <summary>The maximum number of body bytes to read and discard before closing the connection, including chunk framing.</summary>
-    public const int MaxDiscarded = 16 * 1024 * 1024;
+    public const int MaxDiscardedBytes = 16 * 1024 * 1024;
 
-    private const int PieceBytes = 64 * 1024;
+    private const int BufferSize = 64 * 1024;
 
     /// <summary>
-    /// Sets Kestrel's body size limit to <see cref="MaxDiscarded"/>, so that <see cref="ReadAsync"/> handles oversized bodies below that limit.
+    /// Sets Kestrel's body size limit to <see cref="MaxDiscardedBytes"/>, so that <see cref="ReadAsync"/> handles oversized bodies below that limit.
     /// </summary>
-    public static void DiscardBodiesThatAreTooLarge(this KestrelServerLimits limits) => limits.MaxRequestBodySize = MaxDiscarded;
+    public static void DrainOversizedBodies(this KestrelServerLimits limits) => limits.MaxRequestBodySize = MaxDiscardedBytes;
 
     /// <summary>
     /// Reads the request body. Returns a null body and an HTTP error status if the body exceeds <paramref name="maxBytes"/> or the client stops sending.
@@ -32,17 +32,17 @@ internal static class RequestBody
         }
 
         var body = new MemoryStream();
-        var piece = ArrayPool<byte>.Shared.Rent(PieceBytes);
+        var buffer = ArrayPool<byte>.Shared.Rent(BufferSize);
         try
         {
-            while (await request.Body.ReadAsync(piece, cancellationToken) is var read and > 0)
+            while (await request.Body.ReadAsync(buffer, cancellationToken) is var read and > 0)
             {
                 if (body.Length + read > maxBytes)
                 {
                     return (null, HttpStatusCode.RequestEntityTooLarge);
                 }
 
-                body.Write(piece, 0, read);
+                body.Write(buffer, 0, read);
             }
 
             return (body, default);
@@ -53,7 +53,7 @@ internal static class RequestBody
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(piece);
+            ArrayPool<byte>.Shared.Return(buffer);
         }
     }
 }

@@ -23,29 +23,29 @@ namespace Hyperspace.Host.Process;
 /// </summary>
 internal static class ApiServer
 {
-    private static readonly string[] Reading = [HttpMethods.Get, HttpMethods.Head];
+    private static readonly string[] ReadMethods = [HttpMethods.Get, HttpMethods.Head];
 
     /// <summary>Maps the API's endpoints and adds the access checks, which also apply to endpoints that are mapped later.</summary>
     /// <param name="app">The web application.</param>
     /// <param name="token">The bearer token that callers must send.</param>
-    /// <param name="startWait">
+    /// <param name="startupTimeout">
     /// The maximum time that a call waits for the peer to finish starting before it is rejected. Zero rejects such calls immediately.
     /// </param>
-    public static void MapApi(this WebApplication app, ApiToken token, TimeSpan startWait)
+    public static void MapApi(this WebApplication app, ApiToken token, TimeSpan startupTimeout)
     {
-        app.Use(RequestTraces.OfAgentsAsync);
+        app.Use(RequestTraces.TraceLocalRequestAsync);
         app.UseWebSockets(new WebSocketOptions { KeepAliveInterval = TimeSpan.FromSeconds(30) });
 
         // Resolve from the root provider, because accessing a request's services creates a scope.
-        var (peer, dispatcher) = (Later<PeerHealth>(app), Later<JsonRpcDispatcher>(app));
+        var (peer, dispatcher) = (ResolveLazily<PeerHealth>(app), ResolveLazily<JsonRpcDispatcher>(app));
         var stopping = app.Lifetime.ApplicationStopping;
-        app.Use((context, next) => Guard(context, next, token, peer.Value, startWait));
-        app.MapMethods("/healthz", Reading, async (PeerHealth health) =>
+        app.Use((context, next) => AuthorizeAsync(context, next, token, peer.Value, startupTimeout));
+        app.MapMethods("/healthz", ReadMethods, async (PeerHealth health) =>
         {
-            var look = await health.LookAsync();
-            return Answer(look, PeerHealth.IsUp(look));
+            var report = await health.CheckAsync();
+            return CreateStatusResult(report, PeerHealth.IsUp(report));
         });
-        app.MapMethods("/readyz", Reading, (PeerHealth health) => Answer(new { Status = health.HasStarted ? "ready" : "starting" }, health.HasStarted));
+        app.MapMethods("/readyz", ReadMethods, (PeerHealth health) => CreateStatusResult(new { Status = health.HasStarted ? "ready" : "starting" }, health.HasStarted));
 
         // Resolve on demand, so that the metrics code is not loaded before the first request.
         app.MapGet(MetricsEndpoint.Path, context => context.RequestServices.GetRequiredService<MetricsEndpoint>().ServeAsync(context));
@@ -53,38 +53,38 @@ internal static class ApiServer
         app.Map("/ws", ServeSocketAsync);
     }
 
-    private static Lazy<T> Later<T>(WebApplication app)
+    private static Lazy<T> ResolveLazily<T>(WebApplication app)
         where T : notnull => new(app.Services.GetRequiredService<T>, LazyThreadSafetyMode.PublicationOnly);
 
-    private static IResult Answer(object status, bool isWell) =>
-        Results.Json(status, ApiJson.Options, "application/json", statusCode: (int)(isWell ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable));
+    private static IResult CreateStatusResult(object status, bool isHealthy) =>
+        Results.Json(status, ApiJson.Options, "application/json", statusCode: (int)(isHealthy ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable));
 
     /// <summary>
     /// Requires a local Host and Origin, to block DNS rebinding and malicious pages. Also requires the token and a started peer, except for health checks and
     /// the dashboard's files. A2A agent cards do not require the token.
     /// </summary>
-    private static async Task Guard(HttpContext context, RequestDelegate next, ApiToken token, PeerHealth health, TimeSpan startWait)
+    private static async Task AuthorizeAsync(HttpContext context, RequestDelegate next, ApiToken token, PeerHealth health, TimeSpan startupTimeout)
     {
-        if (!IsLocal(context.Request.Host.Host) || !OriginIsLocal(context.Request.Headers.Origin.ToString()))
+        if (!IsLocal(context.Request.Host.Host) || !IsLocalOrigin(context.Request.Headers.Origin.ToString()))
         {
-            await RefuseAsync(context, HttpStatusCode.Forbidden, "Only local hosts and origins may use this API.");
+            await WriteErrorAsync(context, HttpStatusCode.Forbidden, "Only local hosts and origins may use this API.");
             return;
         }
 
-        if (context.Request.Path == "/healthz" || context.Request.Path == "/readyz" || DashboardEndpoint.IsOpen(context.Request))
+        if (context.Request.Path == "/healthz" || context.Request.Path == "/readyz" || DashboardEndpoint.AllowsAnonymous(context.Request))
         {
             await next(context);
             return;
         }
 
         if (
-            !(A2aEndpoint.IsCard(context.Request) && !IsFromPage(context.Request))
-            && DashboardEndpoint.SocketEnd(context) is null
-            && !token.Matches(TokenOf(context.Request))
+            !(A2aEndpoint.IsCardRequest(context.Request) && !IsFromOtherOrigin(context.Request))
+            && DashboardEndpoint.GetSocketSessionExpiry(context) is null
+            && !token.Matches(GetToken(context.Request))
         )
         {
             context.Response.Headers.WWWAuthenticate = "Bearer";
-            await RefuseAsync(
+            await WriteErrorAsync(
                 context,
                 HttpStatusCode.Unauthorized,
                 "Missing or invalid token. Send 'Authorization: Bearer TOKEN' with the token from the api-token file in the data directory."
@@ -92,10 +92,10 @@ internal static class ApiServer
             return;
         }
 
-        if (!health.HasStarted && !await health.StartsWithinAsync(startWait, context.RequestAborted))
+        if (!health.HasStarted && !await health.WaitForStartAsync(startupTimeout, context.RequestAborted))
         {
             context.Response.Headers.RetryAfter = "5";
-            await RefuseAsync(context, HttpStatusCode.ServiceUnavailable, "The peer is still starting. Poll /readyz until it returns 200.");
+            await WriteErrorAsync(context, HttpStatusCode.ServiceUnavailable, "The peer is still starting. Poll /readyz until it returns 200.");
             return;
         }
 
@@ -104,17 +104,17 @@ internal static class ApiServer
 
     private static async Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping)
     {
-        var (body, refused) = await RequestBody.ReadAsync(context.Request, ApiLimits.RequestBytes, context.RequestAborted);
+        var (body, errorStatus) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
         if (body is null)
         {
-            await RefuseAsync(context, refused, $"The request body exceeds {ApiLimits.RequestBytes} bytes or timed out.");
+            await WriteErrorAsync(context, errorStatus, $"The request body exceeds {ApiLimits.MaxRequestBytes} bytes or timed out.");
             return;
         }
 
         var call = body.GetBuffer().AsMemory(0, (int)body.Length);
-        if (StreamedAnswer.IsWanted(context.Request))
+        if (NdjsonResponse.IsRequested(context.Request))
         {
-            await new StreamedAnswer(context, stopping).RunAsync(dispatcher, call);
+            await new NdjsonResponse(context, stopping).RunAsync(dispatcher, call);
             return;
         }
 
@@ -136,12 +136,12 @@ internal static class ApiServer
     {
         if (!context.WebSockets.IsWebSocketRequest)
         {
-            await RefuseAsync(context, HttpStatusCode.UpgradeRequired, "/ws requires a WebSocket connection. Send HTTP POST requests to /rpc.");
+            await WriteErrorAsync(context, HttpStatusCode.UpgradeRequired, "/ws requires a WebSocket connection. Send HTTP POST requests to /rpc.");
             return;
         }
 
         // A dashboard connection closes when its session expires. A connection that uses the token does not expire.
-        var end = DashboardEndpoint.SocketEnd(context);
+        var end = DashboardEndpoint.GetSocketSessionExpiry(context);
         using var session = new CancellationTokenSource(end is null ? Timeout.InfiniteTimeSpan : end.Value - time.GetUtcNow(), time);
 
         // On shutdown the server waits for open requests, and a WebSocket request never ends by itself.
@@ -150,11 +150,11 @@ internal static class ApiServer
 
         // Each call starts its own trace instead of joining the trace of a request that can last for days.
         TraceActivity.Current = null;
-        using var client = new SocketClient(socket, ended.Token);
+        using var client = new JsonRpcSocketConnection(socket, ended.Token);
         await client.RunAsync(dispatcher);
     }
 
-    private static string? TokenOf(HttpRequest request)
+    private static string? GetToken(HttpRequest request)
     {
         var header = request.Headers.Authorization.ToString();
         if (header.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase))
@@ -163,7 +163,7 @@ internal static class ApiServer
         }
 
         // LangGraph clients send their key in this header.
-        if (request.Path.StartsWithSegments(AgentProtocolEndpoint.Base))
+        if (request.Path.StartsWithSegments(AgentProtocolEndpoint.BasePath))
         {
             return request.Headers["X-Api-Key"].ToString();
         }
@@ -174,12 +174,12 @@ internal static class ApiServer
 
     private static bool IsLocal(string host) => host is "localhost" or "127.0.0.1" or "[::1]" or "::1";
 
-    private static bool OriginIsLocal(string origin) => origin.Length == 0 || (Uri.TryCreate(origin, UriKind.Absolute, out var uri) && IsLocal(uri.Host));
+    private static bool IsLocalOrigin(string origin) => origin.Length == 0 || (Uri.TryCreate(origin, UriKind.Absolute, out var uri) && IsLocal(uri.Host));
 
     // Any web page can trigger an image request, which has no Origin header. Browsers report its source in Sec-Fetch-Site.
-    private static bool IsFromPage(HttpRequest request) => request.Headers["Sec-Fetch-Site"].ToString() is "cross-site" or "same-site";
+    private static bool IsFromOtherOrigin(HttpRequest request) => request.Headers["Sec-Fetch-Site"].ToString() is "cross-site" or "same-site";
 
-    private static Task RefuseAsync(HttpContext context, HttpStatusCode status, string message)
+    private static Task WriteErrorAsync(HttpContext context, HttpStatusCode status, string message)
     {
         context.Response.StatusCode = (int)status;
         return context.Response.WriteAsJsonAsync(new JsonObject { ["error"] = message });

@@ -18,14 +18,14 @@ namespace Hyperspace.Host.Process;
 /// </summary>
 /// <param name="options">This process's options, which must include a database and a listen address.</param>
 /// <param name="log">The member's logging settings.</param>
-/// <param name="tell">Receives a message that explains why the process cannot join.</param>
-internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action<string> tell) : IAsyncDisposable
+/// <param name="warn">Receives a message that explains why the process cannot join.</param>
+internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action<string> warn) : IAsyncDisposable
 {
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     // A new gateway needs the CPU first. Also, each removal of a member disrupts the calls on its shards, so repeated joins back off.
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(5);
     private readonly ProcessStatus _status = options.Database!.Status;
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
@@ -34,7 +34,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     internal IServiceProvider? Services { get; private set; }
 
     /// <summary>Starts the join loop in the background. Call this method only once.</summary>
-    public void Begin() => _running = Task.Run(RunAsync);
+    public void Start() => _running = Task.Run(RunAsync);
 
     /// <summary>Leaves the cluster and waits until the member's port is free. If the gateway is still running, the member's shards are handed over.</summary>
     /// <param name="hasTermEnded">Whether the gateway is known to be no longer the leader.</param>
@@ -55,24 +55,24 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     /// Returns the endpoint on which the leader forms its Akka cluster, or null if none is configured or the endpoint cannot be bound. The leader then runs the
     /// peer without members.
     /// </summary>
-    public static ClusterEndpoint? GatewayEndpoint(DatabaseOptions database, Action<string> tell)
+    public static ClusterEndpoint? GetGatewayEndpoint(DatabaseOptions database, Action<string> warn)
     {
         if (database.Listen is not { } listen)
         {
             return null;
         }
 
-        if (WhyNotAt(EndpointOf(listen)) is { } problem)
+        if (ValidateEndpoint(GetAkkaEndpoint(listen)) is { } problem)
         {
-            tell($"{problem} Until then, this process does all the work.");
+            warn($"{problem} Until then, this process does all the work.");
             return null;
         }
 
-        return EndpointOf(listen);
+        return GetAkkaEndpoint(listen);
     }
 
     /// <summary>Publishes a started peer's Akka cluster address, if it has one, so that followers can join.</summary>
-    public static void Invite(PeerOptions gateway, ActorSystem system)
+    public static void PublishGateway(PeerOptions gateway, ActorSystem system)
     {
         if (gateway is { Cluster: not null, Database: { } database })
         {
@@ -82,12 +82,12 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     }
 
     /// <summary>Returns the endpoint for Akka remoting. Its port is the cluster listen port plus one, or a free port if the listen port is 0.</summary>
-    private static ClusterEndpoint EndpointOf(ClusterEndpoint listen) => listen.Port == 0 ? listen : listen with { Port = listen.Port + 1 };
+    private static ClusterEndpoint GetAkkaEndpoint(ClusterEndpoint listen) => listen.Port == 0 ? listen : listen with { Port = listen.Port + 1 };
 
     /// <summary>
     /// Returns an error message if the endpoint cannot be bound, or null if it can. Without this check, a bind failure in Akka would abort the whole startup.
     /// </summary>
-    private static string? WhyNotAt(ClusterEndpoint endpoint)
+    private static string? ValidateEndpoint(ClusterEndpoint endpoint)
     {
         try
         {
@@ -103,53 +103,53 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
     private async Task RunAsync()
     {
-        var (pause, former, said) = (FirstPause, (GatewayEntry?)null, (string?)null);
-        while (await PauseAsync(Look))
+        var (delay, previousGateway, lastProblem) = (InitialBackoff, (GatewayEntry?)null, (string?)null);
+        while (await DelayAsync(PollInterval))
         {
             if (_status is not { IsWarmingUp: false, LeaderGateway: { } gateway })
             {
                 continue;
             }
 
-            pause = gateway == former ? TimeSpan.FromTicks(Math.Min(pause.Ticks * 2, LongestPause.Ticks)) : FirstPause;
-            if (!await PauseAsync(former is null ? TimeSpan.Zero : pause, gateway))
+            delay = gateway == previousGateway ? TimeSpan.FromTicks(Math.Min(delay.Ticks * 2, MaxBackoff.Ticks)) : InitialBackoff;
+            if (!await DelayAsync(previousGateway is null ? TimeSpan.Zero : delay, gateway))
             {
                 continue;
             }
 
             var started = TimeProvider.System.GetTimestamp();
-            var problem = Objection(gateway) ?? await TryServeAsync(gateway);
-            if (problem is not null && problem != said && _status.LeaderGateway == gateway)
+            var problem = ValidateGateway(gateway) ?? await TryServeAsync(gateway);
+            if (problem is not null && problem != lastProblem && _status.LeaderGateway == gateway)
             {
-                tell($"This follower remains available for failover but does not share the leader's work. {problem}");
+                warn($"This follower remains available for failover but does not share the leader's work. {problem}");
             }
 
-            (former, said) = (gateway, problem);
-            pause = TimeProvider.System.GetElapsedTime(started) > LongestPause ? FirstPause / 2 : pause;
+            (previousGateway, lastProblem) = (gateway, problem);
+            delay = TimeProvider.System.GetElapsedTime(started) > MaxBackoff ? InitialBackoff / 2 : delay;
         }
     }
 
     /// <summary>Waits for the given time. Returns false if the member is stopping or the active gateway is no longer <paramref name="gateway"/>.</summary>
-    private async Task<bool> PauseAsync(TimeSpan pause, GatewayEntry? gateway = null)
+    private async Task<bool> DelayAsync(TimeSpan delay, GatewayEntry? gateway = null)
     {
-        for (var left = pause; left > TimeSpan.Zero && IsWanted(); left -= Look)
+        for (var remaining = delay; remaining > TimeSpan.Zero && ShouldContinue(); remaining -= PollInterval)
         {
-            await Task.Delay(Look, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        return IsWanted();
+        return ShouldContinue();
 
-        bool IsWanted() => !_stop.IsCancellationRequested && (gateway is null || _status.LeaderGateway == gateway);
+        bool ShouldContinue() => !_stop.IsCancellationRequested && (gateway is null || _status.LeaderGateway == gateway);
     }
 
-    private string? Objection(GatewayEntry gateway) =>
+    private string? ValidateGateway(GatewayEntry gateway) =>
         gateway.BuildDigest != ClusterMemberExtensions.BuildDigest ? "This process runs a different build than the leader and will join when both run the same build."
         : gateway.SettingsDigest != ClusterMemberExtensions.GetSettingsDigest(options)
             ? "The --chains, --max-credit, --profile or failed-call policy of this process differs from the leader's. "
                 + "Use the same settings for all processes."
         : IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!)
             ? "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen."
-        : WhyNotAt(EndpointOf(options.Database.Listen));
+        : ValidateEndpoint(GetAkkaEndpoint(options.Database.Listen));
 
     private static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
@@ -183,7 +183,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         var system = host.Services.GetRequiredService<ActorSystem>();
         await host.StartAsync(CancellationToken.None);
         var joining = host.Services.JoinGatewayAsync();
-        while (!system.WhenTerminated.IsCompleted && !joining.IsFaulted && !joining.IsCanceled && await PauseAsync(Look, gateway))
+        while (!system.WhenTerminated.IsCompleted && !joining.IsFaulted && !joining.IsCanceled && await DelayAsync(PollInterval, gateway))
         {
             (Services, _status.IsMember) = joining.IsCompletedSuccessfully ? (host.Services, true) : (null, false);
         }
@@ -206,8 +206,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         log.AddTo(builder.Logging);
 
         // The process handles signals itself and stops this host when necessary.
-        builder.Services.AddSingleton<IHostLifetime, NoSignals>();
-        if (TelemetrySettings.Read(Environment.GetEnvironmentVariable, _ => { }) is { Any: true } telemetry)
+        builder.Services.AddSingleton<IHostLifetime, NoOpHostLifetime>();
+        if (TelemetrySettings.Read(Environment.GetEnvironmentVariable, _ => { }) is { IsEnabled: true } telemetry)
         {
             // Only the gateway exports the peer's metrics.
             TelemetryExport.AddTo(builder.Services, telemetry with { Metrics = null });
@@ -216,7 +216,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         builder.Services.AddHyperspaceMember(
             options with
             {
-                Cluster = EndpointOf(options.Database!.Listen!),
+                Cluster = GetAkkaEndpoint(options.Database!.Listen!),
                 Gateway = gateway.Address,
                 Database = options.Database with { Term = gateway.Term },
             }
@@ -224,7 +224,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         return builder.Build();
     }
 
-    private sealed class NoSignals : IHostLifetime
+    private sealed class NoOpHostLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

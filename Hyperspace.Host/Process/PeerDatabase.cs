@@ -13,7 +13,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
 {
     private readonly LeaderElectionLease _lease;
     private readonly string _dataDirectory;
-    private FileSaver? _saver;
+    private FailoverFileSaver? _saver;
 
     private PeerDatabase(LeaderElectionLease lease, DatabaseOptions options, string dataDirectory) =>
         (_lease, Options, _dataDirectory) = (lease, options, dataDirectory);
@@ -22,27 +22,27 @@ internal sealed class PeerDatabase : IAsyncDisposable
     public DatabaseOptions Options { get; }
 
     /// <summary>A task that completes when another process becomes the leader.</summary>
-    public Task Lost => _lease.Lost;
+    public Task LeaseLost => _lease.Lost;
 
     /// <summary>Waits until this process becomes the leader. Returns null if the peer stores its journals in files instead of a database.</summary>
     /// <exception cref="DatabaseException">The database cannot be used.</exception>
     /// <exception cref="CommandException">The journals are in a database, but no database is configured.</exception>
-    public static async Task<PeerDatabase?> OpenAsync(PeerOptions options, Action<ProcessInfo?>? standingBy, CancellationToken cancellationToken)
+    public static async Task<PeerDatabase?> OpenAsync(PeerOptions options, Action<ProcessInfo?>? onFollower, CancellationToken cancellationToken)
     {
-        var mark = Path.Combine(options.DataDirectory, DatabaseOptions.MarkerFileName);
+        var markerFile = Path.Combine(options.DataDirectory, DatabaseOptions.MarkerFileName);
         if (options.Database is not { } database)
         {
-            return !File.Exists(mark)
+            return !File.Exists(markerFile)
                 ? null
                 : throw new CommandException(
-                    $"This peer's journals are stored in {await File.ReadAllTextAsync(mark, cancellationToken)}, but no database is configured. Pass "
+                    $"This peer's journals are stored in {await File.ReadAllTextAsync(markerFile, cancellationToken)}, but no database is configured. Pass "
                         + $"it with --database or HYPERSPACE_DATABASE, and add --cluster if the peer belongs to a cluster. "
-                        + $"To start without the peer's money and sessions, delete {mark}, but only if the peer is not running anywhere else."
+                        + $"To start without the peer's money and sessions, delete {markerFile}, but only if the peer is not running anywhere else."
                 );
         }
 
         var replicas = PeerFormats.CreateStoreMirrors(options.DataDirectory, Console.Error.WriteLine);
-        var hadDatabase = File.Exists(mark);
+        var hadDatabase = File.Exists(markerFile);
         if (!hadDatabase)
         {
             replicas.Detach();
@@ -51,7 +51,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
         database = database with { Formats = PeerFormats.All, ImportStores = replicas.MoveInto };
 
         // Local files with their own history must not be overwritten until the database's history is confirmed to be the right one.
-        var lease = await TakeAsync(database, options.DataDirectory, hadDatabase ? replicas : null, standingBy, cancellationToken);
+        var lease = await AcquireLeaseAsync(database, options.DataDirectory, hadDatabase ? replicas : null, onFollower, cancellationToken);
         try
         {
             database = database with { Term = lease.Term, SignedUntilMs = lease.SignedUntilMs };
@@ -67,7 +67,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
     }
 
     /// <summary>Starts copying the peer's files to the database periodically, until <see cref="StopSavingAsync"/> is called.</summary>
-    public void SaveFiles(ILogger logger) => _saver = new FileSaver(new FileCopies(Options, _dataDirectory), logger);
+    public void StartSavingFiles(ILogger logger) => _saver = new FailoverFileSaver(new FileCopies(Options, _dataDirectory), logger);
 
     /// <summary>Stops the periodic copying and makes a final copy. Call this method after the peer's files are closed.</summary>
     public ValueTask StopSavingAsync() => _saver?.DisposeAsync() ?? ValueTask.CompletedTask;
@@ -76,30 +76,30 @@ internal sealed class PeerDatabase : IAsyncDisposable
     public ValueTask DisposeAsync() => _lease.DisposeAsync();
 
     /// <summary>Waits for the leader lease, and keeps the local store files in sync with the database in the meantime.</summary>
-    private static async Task<LeaderElectionLease> TakeAsync(
+    private static async Task<LeaderElectionLease> AcquireLeaseAsync(
         DatabaseOptions database,
         string dataDirectory,
         Replicas? replicas,
-        Action<ProcessInfo?>? standingBy,
+        Action<ProcessInfo?>? onFollower,
         CancellationToken cancellationToken
     )
     {
-        using var enough = new CancellationTokenSource();
+        using var stopFollowing = new CancellationTokenSource();
         var following = Task.CompletedTask;
         try
         {
-            return await LeaderElectionLease.AcquireAsync(database, dataDirectory, TimeProvider.System, StandBy, cancellationToken);
+            return await LeaderElectionLease.AcquireAsync(database, dataDirectory, TimeProvider.System, OnFollower, cancellationToken);
         }
         finally
         {
-            await enough.CancelAsync();
+            await stopFollowing.CancelAsync();
             await following;
         }
 
-        void StandBy(ProcessInfo? active)
+        void OnFollower(ProcessInfo? leader)
         {
-            following = replicas?.FollowAsync(database, enough.Token, cancellationToken) ?? following;
-            standingBy?.Invoke(active);
+            following = replicas?.FollowAsync(database, stopFollowing.Token, cancellationToken) ?? following;
+            onFollower?.Invoke(leader);
         }
     }
 }

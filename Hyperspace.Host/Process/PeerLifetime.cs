@@ -16,14 +16,14 @@ internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycle
     /// <summary>Calls <paramref name="add"/> and moves the hosted services that it registers from the host's lifetime to the peer's lifetime.</summary>
     public static void AddTo(IServiceCollection services, Action<IServiceCollection> add)
     {
-        var others = services.Where(IsHosted).ToHashSet();
+        var existing = services.Where(IsHosted).ToHashSet();
         add(services);
-        foreach (var hosted in services.Where(IsHosted).Except(others).ToList())
+        foreach (var hosted in services.Where(IsHosted).Except(existing).ToList())
         {
             services.Remove(hosted);
             services.Add(
-                hosted.ImplementationFactory is { } make
-                    ? new ServiceDescriptor(typeof(IHostedService), Key, (s, _) => make(s), ServiceLifetime.Singleton)
+                hosted.ImplementationFactory is { } factory
+                    ? new ServiceDescriptor(typeof(IHostedService), Key, (s, _) => factory(s), ServiceLifetime.Singleton)
                     : new ServiceDescriptor(typeof(IHostedService), Key, hosted.ImplementationType!, ServiceLifetime.Singleton)
             );
         }

@@ -44,16 +44,16 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     private readonly ILogger<PeerProcess> _logger;
     private readonly PayServer? _pay;
     private readonly ApiPort _port;
-    private Task _ending = Task.CompletedTask;
+    private Task _standbyShutdown = Task.CompletedTask;
     private bool _stopped;
 
-    private PeerProcess(WebApplication app, ApiPort port, PayServer? pay, DataDirectoryLock claim, PeerDatabase? database, PeerOptions options)
+    private PeerProcess(WebApplication app, ApiPort port, PayServer? pay, DataDirectoryLock directoryLock, PeerDatabase? database, PeerOptions options)
     {
         _app = app;
         _port = port;
         _database = database;
         _pay = pay;
-        _lock = claim;
+        _lock = directoryLock;
         _logger = app.Services.GetRequiredService<ILogger<PeerProcess>>();
         var network = app.Services.GetRequiredService<ISwitch>();
         PeerId = network.LocalPeer.ToString();
@@ -77,7 +77,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     public string? RemoteAddress => _app.Services.GetRequiredService<RemoteAccess>().Address;
 
     /// <summary>Whether the peer stopped because another process became the leader.</summary>
-    public bool IsReplaced => _database is { Lost.IsCompleted: true };
+    public bool HasLostLeadership => _database is { LeaseLost.IsCompleted: true };
 
     /// <summary>The peer's service provider. Used by tests.</summary>
     internal IServiceProvider Services => _app.Services;
@@ -96,34 +96,34 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         int apiPort,
         LogSettings log,
         CancellationToken cancellationToken,
-        Action<ProcessInfo?>? standingBy = null
+        Action<ProcessInfo?>? onFollower = null
     )
     {
         try
         {
             PrivateFiles.CreateDirectory(options.DataDirectory);
-            var claim = DataDirectoryLock.Take(options.DataDirectory);
+            var directoryLock = DataDirectoryLock.Acquire(options.DataDirectory);
             PeerDatabase? database = null;
             var port = new ApiPort(options, apiPort);
-            var standby = new Standby(options, log, Console.Error.WriteLine);
+            var standby = new FollowerServices(options, log, Console.Error.WriteLine);
             try
             {
-                if (UnfilledDirectory.Is(options.DataDirectory))
+                if (RestoreDirectory.HasIncompleteRestore(options.DataDirectory))
                 {
                     throw new CommandException($"A restore into {options.DataDirectory} was interrupted. Run 'hyperspace restore' again to restart it from the beginning.");
                 }
 
-                database = await PeerDatabase.OpenAsync(options, StandBy, cancellationToken);
+                database = await PeerDatabase.OpenAsync(options, OnFollower, cancellationToken);
                 await standby.CancelAsync();
-                var peer = await StartAsync(options with { Database = database?.Options }, port, log, claim, database, cancellationToken);
-                peer._ending = standby.DisposeAsync().AsTask();
+                var peer = await StartAsync(options with { Database = database?.Options }, port, log, directoryLock, database, cancellationToken);
+                peer._standbyShutdown = standby.DisposeAsync().AsTask();
                 return peer;
 
-                void StandBy(ProcessInfo? active)
+                void OnFollower(ProcessInfo? leader)
                 {
-                    port.Forward(Console.Error.WriteLine);
-                    standingBy?.Invoke(active);
-                    standby.Begin();
+                    port.StartForwarding(Console.Error.WriteLine);
+                    onFollower?.Invoke(leader);
+                    standby.Start();
                 }
             }
             catch
@@ -131,7 +131,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                 await (database?.DisposeAsync() ?? ValueTask.CompletedTask);
                 await standby.DisposeAsync();
                 await port.DisposeAsync();
-                claim.Dispose();
+                directoryLock.Dispose();
                 throw;
             }
         }
@@ -150,10 +150,10 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var ended = _app.WaitForShutdownAsync(stop.Token);
-        using var memory = new IdleCollection(_app.Services.GetRequiredService<TimeProvider>());
-        if (_database is not null && await Task.WhenAny(ended, _database.Lost) != ended)
+        using var memory = new IdleGarbageCollector(_app.Services.GetRequiredService<TimeProvider>());
+        if (_database is not null && await Task.WhenAny(ended, _database.LeaseLost) != ended)
         {
-            LogReplaced(PeerId);
+            LogLeadershipLost(PeerId);
             await stop.CancelAsync();
         }
 
@@ -175,13 +175,13 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
         // From this point, another process can become the leader.
         _database?.Options.Status.Gateway = null;
-        await _port.LeaveUsualPortAsync();
+        await _port.ReleaseDefaultPortAsync();
         await (_database?.StopSavingAsync() ?? ValueTask.CompletedTask);
         await (_database?.DisposeAsync() ?? ValueTask.CompletedTask);
         LogStopped(PeerId);
 
         await _app.DisposeAsync();
-        await _ending;
+        await _standbyShutdown;
 
         // Clients that wait for this process to exit check whether its URL file is gone.
         await _port.DisposeAsync();
@@ -192,7 +192,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         PeerOptions options,
         ApiPort port,
         LogSettings log,
-        DataDirectoryLock claim,
+        DataDirectoryLock directoryLock,
         PeerDatabase? database,
         CancellationToken cancellationToken
     )
@@ -200,16 +200,16 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         var token = ApiToken.LoadOrCreate(options.DataDirectory);
 
         // Bind before starting anything else, so that a port conflict is reported immediately.
-        var api = await port.TakeAsync();
+        var api = await port.AcquireSocketAsync();
         if (options.Database is { } shared)
         {
             shared.Status.Api = (IPEndPoint)api.LocalEndPoint!;
-            options = options with { Cluster = ClusterMember.GatewayEndpoint(shared, Console.Error.WriteLine) };
+            options = options with { Cluster = ClusterMember.GetGatewayEndpoint(shared, Console.Error.WriteLine) };
         }
 
         Socket? pay = null;
         WebApplication? app = null;
-        PayServer? shop = null;
+        PayServer? payServer = null;
         try
         {
             if (options.Pay is not null)
@@ -227,7 +227,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             await app.StartAsync(cancellationToken);
             if (pay is not null)
             {
-                shop = await PayServer.StartAsync(
+                payServer = await PayServer.StartAsync(
                     pay,
                     options.Pay!,
                     app.Services.GetRequiredService<ToolSales>(),
@@ -238,23 +238,23 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
             // Create the dispatcher now, so that uptime counts from here and the first call is not delayed.
             _ = app.Services.GetRequiredService<JsonRpcDispatcher>();
-            app.Services.GetRequiredService<PeerHealth>().Started();
-            var peer = new PeerProcess(app, port, shop, claim, database, options);
-            database?.SaveFiles(app.Logger);
-            ClusterMember.Invite(options, app.Services.GetRequiredService<ActorSystem>());
-            port.Show(peer.Api);
+            app.Services.GetRequiredService<PeerHealth>().MarkStarted();
+            var peer = new PeerProcess(app, port, payServer, directoryLock, database, options);
+            database?.StartSavingFiles(app.Logger);
+            ClusterMember.PublishGateway(options, app.Services.GetRequiredService<ActorSystem>());
+            port.PublishUrl(peer.Api);
             peer.LogStarted(peer.PeerId, peer.Api, string.Join(", ", peer.Listen));
             if (options.Profile == PeerProfile.Light)
             {
                 // Startup uses more memory than a light peer needs afterward. Return it to the operating system.
-                IdleCollection.Collect();
+                IdleGarbageCollector.Collect();
             }
 
             return peer;
         }
         catch
         {
-            await (shop?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await (payServer?.DisposeAsync() ?? ValueTask.CompletedTask);
             await (app?.DisposeAsync() ?? ValueTask.CompletedTask);
             pay?.Dispose();
             api.Dispose();
@@ -265,11 +265,11 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     private static WebApplication Build(PeerOptions options, Socket api, LogSettings log, ApiToken token)
     {
         // Set the propagator before any component captures the default.
-        DistributedContextPropagator.Current = new TraceparentOnly();
+        DistributedContextPropagator.Current = new TraceparentOnlyPropagator();
         var builder = WebServer.CreateBuilder();
         log.AddTo(builder.Logging);
         var warnings = new List<string>();
-        if (TelemetrySettings.Read(Environment.GetEnvironmentVariable, warnings.Add) is { Any: true } telemetry)
+        if (TelemetrySettings.Read(Environment.GetEnvironmentVariable, warnings.Add) is { IsEnabled: true } telemetry)
         {
             TelemetryExport.AddTo(builder.Services, telemetry);
         }
@@ -277,7 +277,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.AddSingleton<MetricsEndpoint>();
         builder.WebHost.UseUrls($"http://{api.LocalEndPoint}");
         builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = _ => api);
-        builder.WebHost.ConfigureKestrel(Limit);
+        builder.WebHost.ConfigureKestrel(ConfigureLimits);
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(15));
         PeerLifetime.AddTo(builder.Services, services => services.AddHyperspacePeer(options).AddPeerHealth(options));
         builder.Services.AddSingleton<PeerActors>(s => new PeerActors(s.GetRequiredService<IReadOnlyActorRegistry>()));
@@ -293,16 +293,16 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         var app = builder.Build();
 
         // Resolving the listener starts it. The listener is registered only if telemetry export is enabled.
-        _ = app.Services.GetService<ExportFailures>();
+        _ = app.Services.GetService<ExportFailureListener>();
         warnings.Distinct().ToList().ForEach(warning => LogTelemetryWarning(app.Logger, warning));
         return app;
     }
 
-    private static void Limit(KestrelServerOptions kestrel)
+    private static void ConfigureLimits(KestrelServerOptions kestrel)
     {
         kestrel.AddServerHeader = false;
         kestrel.Limits.MaxConcurrentConnections = 4096;
-        kestrel.Limits.DiscardBodiesThatAreTooLarge();
+        kestrel.Limits.DrainOversizedBodies();
         kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
     }
 
@@ -313,7 +313,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     private static partial void LogTelemetryWarning(ILogger logger, string warning);
 
     [LoggerMessage(EventId = 4005, Level = LogLevel.Warning, Message = "Leadership lost: another process now runs peer {Peer}. Shutting down")]
-    private partial void LogReplaced(string peer);
+    private partial void LogLeadershipLost(string peer);
 
     [LoggerMessage(EventId = 4003, Level = LogLevel.Information, Message = "Peer {Peer} stopped")]
     private partial void LogStopped(string peer);

@@ -14,7 +14,7 @@ internal static class StartFailure
 
     /// <summary>Returns a user-facing error for a startup exception, or null if the exception is unexpected.</summary>
     public static CommandException? Explain(PeerOptions options, Exception e) =>
-        Expected(e) switch
+        FindActionableCause(e) switch
         {
             null => null,
             DatabaseException database => new CommandException(database.Message),
@@ -30,7 +30,7 @@ internal static class StartFailure
         };
 
     /// <summary>Returns the first exception in the chain of causes that a user can fix, or null if there is none.</summary>
-    private static Exception? Expected(Exception? e) =>
+    private static Exception? FindActionableCause(Exception? e) =>
         e switch
         {
             null or CommandException => null,
@@ -41,7 +41,7 @@ internal static class StartFailure
             or IdentityStoreException
             or DatabaseException
             or DbException => e,
-            AggregateException many => many.InnerExceptions.Select(Expected).FirstOrDefault(inner => inner is not null),
-            _ => Expected(e.InnerException),
+            AggregateException aggregate => aggregate.InnerExceptions.Select(FindActionableCause).FirstOrDefault(inner => inner is not null),
+            _ => FindActionableCause(e.InnerException),
         };
 }

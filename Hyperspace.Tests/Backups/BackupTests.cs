@@ -178,7 +178,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
     private static async Task BuyAsync(string data, string tool)
     {
         using var client = ApiClient.ForDataDirectory(data);
-        var result = await client.InSessionAsync(
+        var result = await client.CallInSessionAsync(
             null,
             "1",
             session =>

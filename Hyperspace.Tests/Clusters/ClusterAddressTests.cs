@@ -13,14 +13,14 @@ public class ClusterAddressTests
     [InlineData("10.0.0.7", "10.0.0.7")]
     [InlineData("8.8.8.8", "127.0.0.1")]
     public void Default_endpoint_never_uses_a_public_address(string own, string host) =>
-        Assert.Equal(new ClusterEndpoint(host, 0), ClusterAddress.At(IPAddress.Parse(own)));
+        Assert.Equal(new ClusterEndpoint(host, 0), ClusterAddress.FromLocalAddress(IPAddress.Parse(own)));
 
     [Theory]
     [InlineData("localhost")]
     [InlineData("127.0.0.1")]
     [InlineData("[::1]")]
     public void Default_endpoint_is_loopback_when_the_database_is_local(string host) =>
-        Assert.Equal(new ClusterEndpoint("127.0.0.1", 0), ClusterAddress.Towards(LocalPostgres.Parse($"postgres://{host}/peer")));
+        Assert.Equal(new ClusterEndpoint("127.0.0.1", 0), ClusterAddress.FromDatabaseRoute(LocalPostgres.Parse($"postgres://{host}/peer")));
 
     [Fact]
     public async Task Follower_on_the_same_machine_uses_a_free_api_port_and_binds_the_default_port_on_failover()
@@ -28,16 +28,16 @@ public class ClusterAddressTests
         using var directories = new TemporaryDirectories();
         var database = new DatabaseOptions(LocalPostgres.Parse("postgres://localhost/peer"), "shop") { Listen = new ClusterEndpoint("127.0.0.1", 0) };
         var options = new PeerOptions { DataDirectory = directories.Next(), Database = database };
-        using var first = await new ApiPort(options, 0).TakeAsync();
+        using var first = await new ApiPort(options, 0).AcquireSocketAsync();
         var usual = (IPEndPoint)first.LocalEndPoint!;
-        await Assert.ThrowsAsync<CommandException>(new ApiPort(options, usual.Port).TakeAsync);
+        await Assert.ThrowsAsync<CommandException>(new ApiPort(options, usual.Port).AcquireSocketAsync);
 
-        await using var second = new ApiPort(options, usual.Port, usualPort: usual.Port);
-        second.Forward(warning => Assert.Fail(warning));
+        await using var second = new ApiPort(options, usual.Port, defaultPort: usual.Port);
+        second.StartForwarding(warning => Assert.Fail(warning));
         Assert.NotEqual(usual.Port, new Uri(await File.ReadAllTextAsync(Path.Combine(options.DataDirectory, PeerLocation.UrlFileName))).Port);
 
         first.Dispose();
-        using var api = await second.TakeAsync();
+        using var api = await second.AcquireSocketAsync();
         using var agent = new TcpClient();
         await agent.ConnectAsync(usual);
         await agent.Client.SendAsync("x"u8.ToArray());

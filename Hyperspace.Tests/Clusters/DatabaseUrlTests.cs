@@ -40,5 +40,5 @@ public class DatabaseUrlTests
     [InlineData("http://127.0.0.1:8000/v1,model=a@b", "http://127.0.0.1:8000/v1,model=a@b")]
     [InlineData("argument 'sk_live_s3cret'.", "argument 'sk_***'.")]
     [InlineData("rk_test_s3cret", "rk_***")]
-    public void Passwords_and_keys_are_masked_in_printed_text(string text, string printed) => Assert.Equal(printed, HiddenPasswords.In(text));
+    public void Passwords_and_keys_are_masked_in_printed_text(string text, string printed) => Assert.Equal(printed, PasswordRedactor.Redact(text));
 }

@@ -239,7 +239,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
                 VALUES (gen_random_uuid(), '{Environment.MachineName}', 1, true, {seen})
                 """
             );
-            var diagnosis = await new StoppedPeerDiagnosis(Second, () => (options, ((IPEndPoint)taken.LocalEndpoint).Port), _ => 1L << 40).LookAsync(default);
+            var diagnosis = await new StoppedPeerDiagnosis(Second, () => (options, ((IPEndPoint)taken.LocalEndpoint).Port), _ => 1L << 40).DiagnoseAsync(default);
             Assert.Equal(isNamed, diagnosis.Findings.Any(finding => finding.Part == "ports"));
         }
     }

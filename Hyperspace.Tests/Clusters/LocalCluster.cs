@@ -209,7 +209,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         public Member(PeerOptions options)
         {
             (Status, _member) = (options.Database!.Status, new ClusterMember(options, new LogSettings(LogLevel.Warning), said => Said = said));
-            _member.Begin();
+            _member.Start();
         }
 
         public ProcessStatus Status { get; }

@@ -101,15 +101,15 @@ public sealed class RemoteAccessTests : IAsyncLifetime
         await Assert.ThrowsAsync<InvalidOperationException>(() => client.AskAsync<SessionInfo>(get));
 
         // This client trusts the peer's certificate, but the peer does not know the client's key.
-        var strangers = new RemoteClients(Path.Combine(_directory.FullName, "stranger"));
+        var strangers = new RemoteClientAllowlist(Path.Combine(_directory.FullName, "stranger"));
         Directory.CreateDirectory(Path.Combine(_directory.FullName, "stranger"));
-        File.Copy(Path.Combine(Data, RemoteClients.CertificateFile), Path.Combine(_directory.FullName, "stranger", RemoteClients.CertificateFile));
+        File.Copy(Path.Combine(Data, RemoteClientAllowlist.CertificateFile), Path.Combine(_directory.FullName, "stranger", RemoteClientAllowlist.CertificateFile));
         var forged = Path.Combine(_directory.FullName, "stranger.pfx");
         await File.WriteAllBytesAsync(forged, strangers.Allow("orders"));
         await using var stranger = new PeerConnection(_peer.RemoteAddress!, forged);
         await Assert.ThrowsAsync<AskTimeoutException>(() => stranger.AskAsync<SessionInfo>(get, Short));
 
-        new RemoteClients(Data).Withdraw("orders");
+        new RemoteClientAllowlist(Data).Revoke("orders");
         await Eventually.TrueAsync(() => IsCutOffAsync(client));
 
         // Other clients are still served.
@@ -123,8 +123,8 @@ public sealed class RemoteAccessTests : IAsyncLifetime
         var get = new GetSession { SessionId = "ses_none" };
         await using var leaked = new PeerConnection(_peer.RemoteAddress!, KeyOf("orders"));
         await Assert.ThrowsAsync<InvalidOperationException>(() => leaked.AskAsync<SessionInfo>(get));
-        var clients = new RemoteClients(Data);
-        clients.Withdraw("orders");
+        var clients = new RemoteClientAllowlist(Data);
+        clients.Revoke("orders");
         await using var owner = new PeerConnection(_peer.RemoteAddress!, KeyOf("orders"));
         await Eventually.TrueAsync(() => IsCutOffAsync(leaked));
         await Assert.ThrowsAsync<InvalidOperationException>(() => owner.AskAsync<SessionInfo>(get));
@@ -145,7 +145,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     public async Task Corrupt_client_list_denies_all_access_without_stopping_the_peer()
     {
         var key = KeyOf("orders");
-        var file = Path.Combine(Data, RemoteClients.ClientsFile);
+        var file = Path.Combine(Data, RemoteClientAllowlist.ClientsFile);
         var list = await File.ReadAllBytesAsync(file);
         await _peer.DisposeAsync();
         await File.WriteAllTextAsync(file, "null");
@@ -177,7 +177,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
         var result = await Cli.RunAsync(null, "akka", "allow", "orders", Path.Combine(_directory.FullName, "none", "orders.pfx"), "--data", Data);
         Assert.Equal(1, result.ExitCode);
         Assert.Contains("'orders' was not granted access", result.Errors, StringComparison.Ordinal);
-        Assert.Empty(new RemoteClients(Data).Read());
+        Assert.Empty(new RemoteClientAllowlist(Data).Read());
     }
 
     [Fact]
@@ -208,7 +208,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
         static IEnumerable<string> Unknown(MessageDescriptor message, Type record) =>
             message
                 .Fields.InDeclarationOrder()
-                .Select(RemoteMessages.NameOf)
+                .Select(RemoteMessages.GetName)
                 .Except(record.GetProperties().Select(property => JsonNamingPolicy.CamelCase.ConvertName(property.Name)));
     }
 
@@ -252,7 +252,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     private string KeyOf(string name)
     {
         var file = Path.Combine(_directory.FullName, $"{name}.pfx");
-        File.WriteAllBytes(file, new RemoteClients(Data).Allow(name));
+        File.WriteAllBytes(file, new RemoteClientAllowlist(Data).Allow(name));
         return file;
     }
 }

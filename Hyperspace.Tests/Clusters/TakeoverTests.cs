@@ -141,22 +141,22 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
         using var directory = new TemporaryDirectories();
         var (first, second) = (directory.Next(), directory.Next());
         var options = new PeerOptions { DataDirectory = first, Database = new DatabaseOptions(PostgresServer.Parse(await server.CreateAsync()), ClusterName) };
-        var clients = new RemoteClients(first);
+        var clients = new RemoteClientAllowlist(first);
         await using (await PeerProcess.StartAsync(options, 0, default))
         {
             ClusterKeys.Read(first).WriteTo(second);
             clients.Allow("leaked");
-            File.Copy(Path.Combine(first, RemoteClients.ClientsFile), Path.Combine(second, RemoteClients.ClientsFile));
-            clients.Withdraw("leaked");
+            File.Copy(Path.Combine(first, RemoteClientAllowlist.ClientsFile), Path.Combine(second, RemoteClientAllowlist.ClientsFile));
+            clients.Revoke("leaked");
             clients.Allow("orders");
         }
 
         await using var successor = await PeerProcess.StartAsync(options with { DataDirectory = second }, 0, default);
-        var there = new RemoteClients(second);
+        var there = new RemoteClientAllowlist(second);
         Assert.Equal(clients.Read(), there.Read());
         Assert.Equal("orders", Assert.Single(there.Read()).Key);
-        using var own = clients.Own();
-        using var its = there.Own();
+        using var own = clients.LoadOrCreateLocalCertificate();
+        using var its = there.LoadOrCreateLocalCertificate();
         Assert.Equal(own.RawData, its.RawData);
     }
 

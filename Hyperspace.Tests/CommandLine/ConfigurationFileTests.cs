@@ -32,10 +32,10 @@ public sealed class ConfigurationFileTests : IDisposable
         var parsed = new RootCommand { start, CommonOptions.Data }.Parse(["start", "--data", _directory.FullName, "--api-port", "7600"]);
         var (peer, port) = options.Read(parsed);
         Assert.Equal((PeerProfile.Light, 2_500_000UL, true, 2, 7600), (peer.Profile, peer.MaxCreditMicro, peer.Mdns, peer.Listen.Count, port));
-        Assert.Contains(new Setting("api-port", "7600", "--api-port"), Settings.Of(parsed).Used);
-        Assert.Contains(new Setting("profile", "light", $"{FileName}: profile"), Settings.Of(parsed).Used);
-        Assert.Contains(new Setting("max-credit", "2.5", $"{FileName}: max-credit"), Settings.Of(parsed).Used);
-        Assert.Contains(new Setting("local-tools", "all", Settings.Default), Settings.Of(parsed).Used);
+        Assert.Contains(new Setting("api-port", "7600", "--api-port"), Settings.For(parsed).Used);
+        Assert.Contains(new Setting("profile", "light", $"{FileName}: profile"), Settings.For(parsed).Used);
+        Assert.Contains(new Setting("max-credit", "2.5", $"{FileName}: max-credit"), Settings.For(parsed).Used);
+        Assert.Contains(new Setting("local-tools", "all", Settings.DefaultSource), Settings.For(parsed).Used);
     }
 
     [Theory]

@@ -58,13 +58,13 @@ public class ModelEndpointOptionTests
         Assert.Equal(
             "## TOOLS\n[b] helpful=3 harmful=1 :: Use docs-search.\n\n## INSIGHTS\n[a] helpful=3 harmful=1 :: Ask twice.\n[c] helpful=3 harmful=1 "
                 + ":: Wait.\n\n## OTHERS\n[d] helpful=3 harmful=1 :: Rest.",
-            PlaybookCommand.Text([
+            PlaybookCommand.FormatBullets([
                 Bullet("a", "insights", "Ask twice."),
                 Bullet("b", "tools", "Use docs-search."),
                 Bullet("c", "insights", "Wait."),
                 Bullet("d", "others", "Rest."),
             ])
         );
-        Assert.StartsWith("The playbook is empty", PlaybookCommand.Text([]), StringComparison.Ordinal);
+        Assert.StartsWith("The playbook is empty", PlaybookCommand.FormatBullets([]), StringComparison.Ordinal);
     }
 }

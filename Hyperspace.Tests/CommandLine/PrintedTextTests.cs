@@ -14,11 +14,11 @@ public class PrintedTextTests
     [InlineData("Gr\u00fc\u00dfe, \u4f60\u597d \U0001f468\u200d\U0001f469", "Gr\u00fc\u00dfe, \u4f60\u597d \U0001f468\u200d\U0001f469")]
     [InlineData("a\r\n\tb\u007f", @"a\r\n\tb\u007f")]
     [InlineData(Hostile, Shown)]
-    public void Single_line_output_escapes_line_breaks_and_control_characters(string text, string shown) => Assert.Equal(shown, Print.OnOneLine(text));
+    public void Single_line_output_escapes_line_breaks_and_control_characters(string text, string shown) => Assert.Equal(shown, Print.EscapeLine(text));
 
     [Fact]
     public void Multiline_output_keeps_line_breaks_and_escapes_control_characters() =>
-        Assert.Equal("a\tb\n  c\n" + Shown.Replace(@"\n", "\n", StringComparison.Ordinal), Print.OnLines("a\tb\r\n  c\n" + Hostile));
+        Assert.Equal("a\tb\n  c\n" + Shown.Replace(@"\n", "\n", StringComparison.Ordinal), Print.EscapeLines("a\tb\r\n  c\n" + Hostile));
 
     [Fact]
     public void Context_is_printed_as_counted_and_untrusted_text_cannot_forge_lines()
@@ -47,15 +47,15 @@ public class PrintedTextTests
         };
         Assert.Equal(
             ["- Ask first.", $"- {Shown}", "", $"## {Shown}", $$"""echo {"k\u202e":1} → {{Shown}}""", $"= {Shown} (reward 1)", "", "contextId ctx_1, 7 tokens"],
-            LearningCommands.ContextText(context).ReplaceLineEndings("\n").Split('\n')
+            LearningCommands.FormatContext(context).ReplaceLineEndings("\n").Split('\n')
         );
         (context["bullets"], context["exemplars"]) = (new JsonArray(), new JsonArray());
-        Assert.StartsWith("The playbook is empty", LearningCommands.ContextText(context), StringComparison.Ordinal);
+        Assert.StartsWith("The playbook is empty", LearningCommands.FormatContext(context), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Playbook_output_escapes_untrusted_text() =>
-        Assert.Equal($"## INSIGHTS\n[b] helpful=1 harmful=0 :: {Shown}", PlaybookCommand.Text([Bullet(Hostile)]));
+        Assert.Equal($"## INSIGHTS\n[b] helpful=1 harmful=0 :: {Shown}", PlaybookCommand.FormatBullets([Bullet(Hostile)]));
 
     private static JsonObject Bullet(string text) =>
         new()

@@ -96,7 +96,7 @@ public sealed class StartAndStopTests : IDisposable
         Assert.Equal(
             instead,
             BackgroundPeer
-                .PortsInstead(
+                .GetPortOverrides(
                     name => name == "HYPERSPACE_API_PORT" ? apiPort : null,
                     (address, port) =>
                         (address, port) switch

@@ -45,6 +45,6 @@ public sealed class StripeOptionTests : IDisposable
         var option = new StripeOption();
         var start = new Command("start") { option.Key, option.PaymentMethod, option.Url };
         var parsed = new RootCommand { start, CommonOptions.Data }.Parse(["start", "--data", _directory.FullName, .. arguments]);
-        return (option.Read(parsed), Settings.Of(parsed));
+        return (option.Read(parsed), Settings.For(parsed));
     }
 }

@@ -12,7 +12,7 @@ internal static class Verbs
     public static RootCommand Root()
     {
         var root = new RootCommand { CommonOptions.Data, CommonOptions.Json };
-        OtherVerbs.AddTo(root);
+        CommandRegistration.AddTo(root);
         root.Subcommands.Add(NetCommand.Create());
         return root;
     }

@@ -9,7 +9,7 @@ public class WaitingTests
     public void Elapsed_time_is_shown_after_two_seconds_and_erased_on_dispose()
     {
         var (time, terminal) = (new FakeTimeProvider(), new StringWriter());
-        using (Waiting.For("The server is starting", terminal, time))
+        using (ProgressIndicator.Start("The server is starting", terminal, time))
         {
             time.Advance(TimeSpan.FromSeconds(1.9));
             Assert.Empty(terminal.ToString());

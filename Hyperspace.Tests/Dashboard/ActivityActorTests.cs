@@ -44,20 +44,20 @@ public class ActivityActorTests : PatientTestKit
         var client = new Client(TestActor) { IsSlow = true };
         _activity.Tell(new ActivityActor.Watch(client), TestActor);
         ExpectMsg<PeerEvents>();
-        for (var i = 0; i < DashboardLimits.Events + 50; i++)
+        for (var i = 0; i < DashboardLimits.MaxEvents + 50; i++)
         {
             _activity.Tell(new CallServed($"t{i}", new("p"), Amount.MicroUsdc(1), true, TimeSpan.Zero, null));
         }
 
         _activity.Tell(new ActivityActor.Watch(null), TestActor);
-        Assert.Equal(DashboardLimits.Events, ExpectMsg<PeerEvents>().Events.Count);
+        Assert.Equal(DashboardLimits.MaxEvents, ExpectMsg<PeerEvents>().Events.Count);
         client.IsSlow = false;
         var news = ExpectMsg<PeerEvents>();
         Assert.Equal(("t50", "t149", 50), (news.Events[0].Name, news.Events[^1].Name, news.LeftOut));
-        Assert.Equal(DashboardLimits.Events, news.Events.Count);
+        Assert.Equal(DashboardLimits.MaxEvents, news.Events.Count);
     }
 
-    private sealed class Client(IActorRef reader) : INotifications
+    private sealed class Client(IActorRef reader) : INotificationSink
     {
         public volatile bool IsSlow;
 

@@ -42,7 +42,7 @@ public sealed class McpTroubleTests : IAsyncDisposable
         Assert.Contains("/no/such/command", finding.Problem, StringComparison.Ordinal);
     }
 
-    private async Task<Finding?> FindAsync(McpServerSpec spec) => PeerDiagnosis.Of(await _servers.CheckAsync(spec.Key, "mail"));
+    private async Task<Finding?> FindAsync(McpServerSpec spec) => PeerDiagnosis.ToFinding(await _servers.CheckAsync(spec.Key, "mail"));
 
     /// <summary>Implements the minimum of MCP that a client needs to list tools.</summary>
     private async Task<IResult> ServeAsync(HttpRequest request)

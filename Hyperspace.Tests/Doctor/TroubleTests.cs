@@ -69,7 +69,7 @@ public sealed class TroubleTests : IAsyncLifetime
         Assert.Contains("7421", program.Remedy, StringComparison.Ordinal);
         Assert.Contains(
             "default port of the local API",
-            NetworkFindings.Bootstrap(At(7420, peer), new DialFailure(DialProblem.NoLibp2p, "", default), isAlone: true).Remedy,
+            NetworkFindings.CheckBootstrap(At(7420, peer), new DialFailure(DialProblem.NoLibp2p, "", default), isIsolated: true).Remedy,
             StringComparison.Ordinal
         );
     }
@@ -145,7 +145,7 @@ public sealed class TroubleTests : IAsyncLifetime
     [Fact]
     public async Task Unresponsive_peer_that_holds_the_lock_is_distinguished_from_a_stopped_peer()
     {
-        using var held = DataDirectoryLock.Take(_directory.FullName);
+        using var held = DataDirectoryLock.Acquire(_directory.FullName);
         Assert.Contains($"has locked {_directory.FullName} but is not responding", Assert.Single(await LookAsync(Options())).Problem, StringComparison.Ordinal);
     }
 
@@ -157,7 +157,7 @@ public sealed class TroubleTests : IAsyncLifetime
                 _directory.FullName,
                 () => throw CommandException.Usage("--profile: 'ful' is not a profile."),
                 _ => PlentyOfRoom
-            ).LookAsync(CancellationToken.None)
+            ).DiagnoseAsync(CancellationToken.None)
         ).Findings;
         Assert.Contains(findings, f => f is { Part: "settings", Severity: "broken", Problem: "--profile: 'ful' is not a profile." });
     }
@@ -171,11 +171,11 @@ public sealed class TroubleTests : IAsyncLifetime
                 return Results.Text($$"""{"jsonrpc":"2.0","id":{{id}},"result":"0x1"}""", "application/json");
             }));
         var wrong = await ChainStatus.ReadAsync(Chain(new Uri(site.Urls.First() + "/secret-key")), new byte[20], TimeSpan.FromSeconds(5), default);
-        Assert.Equal("The node configured for chain 8453 (base) serves chain 1 instead. Correct the RPC URL.", ChainFindings.Of(wrong, "0x")!.Problem);
+        Assert.Equal("The node configured for chain 8453 (base) serves chain 1 instead. Correct the RPC URL.", ChainFindings.FromStatus(wrong, "0x")!.Problem);
         var down = await ChainStatus.ReadAsync(Chain(new Uri($"http://127.0.0.1:{FreePort()}/secret-key")), new byte[20], TimeSpan.FromSeconds(5), default);
-        var finding = ChainFindings.Of(down, "0x")!;
+        var finding = ChainFindings.FromStatus(down, "0x")!;
         Assert.Equal(("broken", "The node for chain 8453 (base) is unreachable (ConnectionError)."), (finding.Severity, finding.Problem));
-        Assert.Contains("no funds for gas", ChainFindings.Of(new ChainStatus("base", null, HasGas: false), "0x12")!.Problem, StringComparison.Ordinal);
+        Assert.Contains("no funds for gas", ChainFindings.FromStatus(new ChainStatus("base", null, HasGas: false), "0x12")!.Problem, StringComparison.Ordinal);
     }
 
     private static ChainOptions Chain(Uri url) =>
@@ -223,5 +223,5 @@ public sealed class TroubleTests : IAsyncLifetime
         Assert.Single(await LookAsync(options, apiPort), f => f.Part == part);
 
     private async Task<IReadOnlyList<Finding>> LookAsync(PeerOptions options, int apiPort = 0, long free = PlentyOfRoom, string? directory = null) =>
-        (await new StoppedPeerDiagnosis(directory ?? _directory.FullName, () => (options, apiPort), _ => free).LookAsync(CancellationToken.None)).Findings;
+        (await new StoppedPeerDiagnosis(directory ?? _directory.FullName, () => (options, apiPort), _ => free).DiagnoseAsync(CancellationToken.None)).Findings;
 }

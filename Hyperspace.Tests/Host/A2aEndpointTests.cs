@@ -27,8 +27,8 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("POST", "/elsewhere", null, null, "")]
     public void Path_is_parsed_into_agent_method_and_task(string verb, string path, string? method, string? agent, string named)
     {
-        var route = A2aRoute.Of(verb, path);
-        Assert.Equal((method, agent, named), (route.Method, route.Agent?.Value, string.Join(',', route.Named.Select(n => $"{n.Name}={n.Value}"))));
+        var route = A2aRoute.Parse(verb, path);
+        Assert.Equal((method, agent, named), (route.Method, route.Agent?.Value, string.Join(',', route.PathParameters.Select(n => $"{n.Name}={n.Value}"))));
         Assert.Equal(path.Length == 0, route.IsJsonRpc);
     }
 
@@ -55,7 +55,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
         const string Message = """{"messageId":"0123456789abcdef","contextId":"c","parts":[{"text":"a"}]}""";
         Assert.Equal(Read(Message).TaskId, Read(Message).TaskId);
         Assert.NotEqual(Read(Message).TaskId, Read(Message.Replace("\"a\"", "\"b\"", StringComparison.Ordinal)).TaskId);
-        Assert.StartsWith(SentMessage.PrefixOf("c"), Read(Message).TaskId.Value, StringComparison.Ordinal);
+        Assert.StartsWith(A2aTaskSubmission.GetTaskIdPrefix("c"), Read(Message).TaskId.Value, StringComparison.Ordinal);
 
         // A short, handwritten ID may be reused for other messages, so it is not deduplicated.
         const string Short = """{"messageId":"1","parts":[{"text":"a"}]}""";
@@ -66,12 +66,12 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     public void Agents_question_is_surfaced_and_the_reply_is_routed_to_that_agent()
     {
         var asking = View(WorkStatus.Completed, """{"state":"input-required","taskId":"7","question":"Which city?"}""", "Which city?");
-        var json = AgentTask.Of(asking);
+        var json = A2aTaskMapper.ToJson(asking);
         Assert.Equal("TASK_STATE_INPUT_REQUIRED", json["status"]!["state"]!.GetValue<string>());
         Assert.Equal("Which city?", json["status"]!["message"]!["parts"]![0]!["text"]!.GetValue<string>());
         Assert.Null(json["artifacts"]);
 
-        var answer = SentMessage.Read(Parse("""{"message":{"parts":[{"text":"Paris"}]}}"""), null, asking).Request;
+        var answer = A2aTaskSubmission.Parse(Parse("""{"message":{"parts":[{"text":"Paris"}]}}"""), null, asking).Request;
         Assert.Equal("""{"message":"Paris","taskId":"7"}""", answer.Input);
         Assert.Contains("\"tool\":\"p/agent\"", answer.Plan, StringComparison.Ordinal);
     }
@@ -80,8 +80,8 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     public void Task_updates_contain_the_artifact_and_then_the_final_status()
     {
         var (working, done) = (View(WorkStatus.Working, null), View(WorkStatus.Completed, """{"n":1}""", "One."));
-        Assert.Empty(AgentTask.News(working, working));
-        var news = AgentTask.News(working, done).ToList();
+        Assert.Empty(A2aTaskMapper.GetUpdates(working, working));
+        var news = A2aTaskMapper.GetUpdates(working, done).ToList();
         Assert.Equal("""[{"text":"One."},{"data":{"n":1}}]""", news[0]["artifactUpdate"]!["artifact"]!["parts"]!.ToJsonString());
         Assert.Equal("TASK_STATE_COMPLETED", news[1]["statusUpdate"]!["status"]!["state"]!.GetValue<string>());
     }
@@ -96,7 +96,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("", false)]
     public void Webhook_url_must_be_public_or_loopback(string url, bool isTaken)
     {
-        var read = Record.Exception(() => Webhook.Read("t", JsonSerializer.SerializeToElement(new { url })));
+        var read = Record.Exception(() => Webhook.Parse("t", JsonSerializer.SerializeToElement(new { url })));
         Assert.Equal(isTaken, read is null);
     }
 
@@ -130,7 +130,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
         Assert.Equal((status, reason), ((int)response.StatusCode, error["details"]![0]!["reason"]!.GetValue<string>()));
     }
 
-    private static SentMessage Read(string message) => SentMessage.Read(Parse($$"""{"message":{{message}}}"""), null);
+    private static A2aTaskSubmission Read(string message) => A2aTaskSubmission.Parse(Parse($$"""{"message":{{message}}}"""), null);
 
     private static JsonElement Parse(string json) => JsonSerializer.Deserialize<JsonElement>(json);
 

@@ -80,7 +80,7 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
     )]
     public void Run_input_becomes_the_task_input(string body, string input, string? taskType)
     {
-        var task = RunRequest.Read(JsonSerializer.Deserialize<JsonElement>(body)).ToTask("c", [], null).Request;
+        var task = RunRequest.Parse(JsonSerializer.Deserialize<JsonElement>(body)).ToTask("c", [], null).Request;
         Assert.Equal((input, taskType), (task.Input, task.TaskType));
     }
 }

@@ -41,24 +41,24 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Theory]
-    [InlineData(ApiLimits.RequestBytes + 1, false)]
-    [InlineData(ApiLimits.RequestBytes + 1, true)]
-    [InlineData(RequestBody.MaxDiscarded, false)]
-    [InlineData(RequestBody.MaxDiscarded / 2, true)]
+    [InlineData(ApiLimits.MaxRequestBytes + 1, false)]
+    [InlineData(ApiLimits.MaxRequestBytes + 1, true)]
+    [InlineData(RequestBody.MaxDiscardedBytes, false)]
+    [InlineData(RequestBody.MaxDiscardedBytes / 2, true)]
     public async Task Client_that_is_still_sending_an_oversized_body_receives_413(int bytes, bool inChunks)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, "rpc") { Content = new ByteArrayContent(new byte[bytes]) };
         request.Headers.TransferEncodingChunked = inChunks;
         using var answer = await peer.Http.SendAsync(request);
         Assert.Equal(HttpStatusCode.RequestEntityTooLarge, answer.StatusCode);
-        Assert.Contains($"exceeds {ApiLimits.RequestBytes} bytes", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains($"exceeds {ApiLimits.MaxRequestBytes} bytes", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.NotNull((await peer.CallAsync("node.info"))["result"]);
     }
 
     [Fact]
     public async Task Oversized_request_with_expect_continue_is_rejected_before_the_body_is_sent()
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, "rpc") { Content = new ByteArrayContent(new byte[RequestBody.MaxDiscarded + 1]) };
+        using var request = new HttpRequestMessage(HttpMethod.Post, "rpc") { Content = new ByteArrayContent(new byte[RequestBody.MaxDiscardedBytes + 1]) };
         request.Headers.ExpectContinue = true;
         Assert.Equal(HttpStatusCode.RequestEntityTooLarge, (await peer.Http.SendAsync(request)).StatusCode);
         Assert.NotNull((await peer.CallAsync("node.info"))["result"]);
@@ -279,13 +279,13 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
             return Task.FromResult<IDisposable>(new MemoryStream());
         }
 
-        for (var i = 0; i < ApiLimits.Subscriptions; i++)
+        for (var i = 0; i < ApiLimits.MaxSubscriptions; i++)
         {
             await subscriptions.AddAsync($"topic {i}", Make);
         }
 
         await subscriptions.AddAsync("topic 0", Make);
-        Assert.Equal(ApiLimits.Subscriptions, made);
+        Assert.Equal(ApiLimits.MaxSubscriptions, made);
         Assert.Equal("RATE_LIMITED", (await Assert.ThrowsAsync<JsonRpcException>(() => subscriptions.AddAsync("one more", Make))).StableCode);
         Assert.True(await subscriptions.RemoveAsync("topic 0"));
         await subscriptions.AddAsync("one more", Make);
@@ -305,7 +305,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     {
         var listed = (await peer.CallAsync("rpc.discover"))["result"]!["methods"]!.AsArray().Select(m => m!["name"]!.GetValue<string>());
         Assert.Equal(peer.Methods.Select(m => m.Name).Order(StringComparer.Ordinal), listed.Order(StringComparer.Ordinal));
-        foreach (var (file, text) in ApiDocsCommand.FilesOf(peer.Methods))
+        foreach (var (file, text) in ApiDocsCommand.GenerateFiles(peer.Methods))
         {
             Assert.Equal(text, await File.ReadAllTextAsync(Path.Combine(Root(), file)));
         }

@@ -70,7 +70,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
     {
         var registry = ActorRegistry.For(Sys);
         var asked = 0;
-        foreach (var (name, key) in HealthChecks.Parts)
+        foreach (var (name, key) in HealthChecks.Components)
         {
             Func<object?> answer = () => Answer(name);
             registry.TryRegister(key, Sys.ActorOf(Props.Create(() => new Part(answer))));
@@ -97,11 +97,11 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
             .BuildServiceProvider();
         MakeJournals();
         var health = services.GetRequiredService<PeerHealth>();
-        health.Started();
+        health.MarkStarted();
         var clock = Stopwatch.StartNew();
-        var looks = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => health.LookAsync()));
+        var looks = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => health.CheckAsync()));
         Assert.InRange(clock.Elapsed.TotalSeconds, 0, 10);
-        Assert.Equal(HealthChecks.Parts.Count, asked);
+        Assert.Equal(HealthChecks.Components.Count, asked);
         Assert.Equal("down", looks[0].Status);
         Assert.False(PeerHealth.IsUp(looks[0]));
         Assert.Equal(
@@ -117,7 +117,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
         Type[] others = [typeof(ActorKeys.PayerChannels), typeof(ActorKeys.PayeeChannels), typeof(ActorKeys.Charges), typeof(ActorKeys.ChannelWatch)];
         Assert.Equal(
             typeof(ActorKeys).GetNestedTypes().Except(others).Select(key => key.Name).Order(),
-            HealthChecks.Parts.Values.Select(key => key.Name).Order()
+            HealthChecks.Components.Values.Select(key => key.Name).Order()
         );
     }
 

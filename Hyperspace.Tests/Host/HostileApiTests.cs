@@ -138,7 +138,7 @@ public sealed class HostileApiTests : IDisposable
     public async Task Fragmented_message_over_the_size_limit_closes_the_websocket()
     {
         using var socket = await ConnectAsync();
-        var fragment = new byte[ApiLimits.RequestBytes / 8];
+        var fragment = new byte[ApiLimits.MaxRequestBytes / 8];
         for (var i = 0; i < 8; i++)
         {
             await socket.SendAsync(fragment, WebSocketMessageType.Binary, endOfMessage: false, default);

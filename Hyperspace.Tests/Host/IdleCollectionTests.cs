@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Host;
 public sealed class IdleCollectionTests : IDisposable
 {
     private readonly FakeTimeProvider _time = new();
-    private readonly IdleCollection _collection;
+    private readonly IdleGarbageCollector _collection;
     private long _allocated;
     private long _heap;
     private long _live;
@@ -15,13 +15,13 @@ public sealed class IdleCollectionTests : IDisposable
 
     public IdleCollectionTests()
     {
-        _collection = new IdleCollection(
+        _collection = new IdleGarbageCollector(
             _time,
             () => (_allocated, _heap),
             () => _collections++,
             () => (_heap, _inBackground) = (Math.Min(_heap, _live), _inBackground + 1)
         );
-        _time.Advance(IdleCollection.AfterStart);
+        _time.Advance(IdleGarbageCollector.InitialDelay);
     }
 
     public void Dispose() => _collection.Dispose();
@@ -37,8 +37,8 @@ public sealed class IdleCollectionTests : IDisposable
     [Fact]
     public void Peer_collects_once_when_it_becomes_idle_after_work()
     {
-        Pass(1, IdleCollection.WorkBytes);
-        Pass(IdleCollection.IdleIntervals - 1, 0);
+        Pass(1, IdleGarbageCollector.WorkBytes);
+        Pass(IdleGarbageCollector.IdleIntervals - 1, 0);
         Assert.Equal(1, _collections);
 
         Pass(1, 0);
@@ -53,20 +53,20 @@ public sealed class IdleCollectionTests : IDisposable
     {
         for (var burst = 0; burst < 10; burst++)
         {
-            Pass(1, IdleCollection.WorkBytes);
-            Pass(IdleCollection.IdleIntervals - 1, 0);
+            Pass(1, IdleGarbageCollector.WorkBytes);
+            Pass(IdleGarbageCollector.IdleIntervals - 1, 0);
         }
 
         Assert.Equal(1, _collections);
     }
 
     [Theory]
-    [InlineData(IdleCollection.MaxHeapBytes, 2)]
-    [InlineData(IdleCollection.MaxHeapBytes + 1, 1)]
+    [InlineData(IdleGarbageCollector.MaxHeapBytes, 2)]
+    [InlineData(IdleGarbageCollector.MaxHeapBytes + 1, 1)]
     public void Large_heap_gets_a_blocking_collection_only_if_it_was_mostly_garbage(long live, int collections)
     {
-        (_heap, _live) = (10 * IdleCollection.MaxHeapBytes, live);
-        Pass(1, IdleCollection.WorkBytes);
+        (_heap, _live) = (10 * IdleGarbageCollector.MaxHeapBytes, live);
+        Pass(1, IdleGarbageCollector.WorkBytes);
         Pass(100, 0);
 
         Assert.Equal((collections, 1), (_collections, _inBackground));
@@ -77,7 +77,7 @@ public sealed class IdleCollectionTests : IDisposable
         for (var i = 0; i < intervals; i++)
         {
             _allocated += allocating;
-            _time.Advance(IdleCollection.Interval);
+            _time.Advance(IdleGarbageCollector.Interval);
         }
     }
 }

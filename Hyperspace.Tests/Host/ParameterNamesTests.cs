@@ -125,8 +125,8 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
 
     /// <summary>Returns the record type of a member or of its list items, or null if it has none.</summary>
     private static (ApiRecord Record, bool IsList)? Inner(Type type) =>
-        ApiRecord.Is(type) ? (ApiRecord.Of(type), false)
-        : type.IsGenericType && ApiRecord.Is(type.GetGenericArguments()[0]) ? (ApiRecord.Of(type.GetGenericArguments()[0]), true)
+        ApiRecord.IsRecordType(type) ? (ApiRecord.For(type), false)
+        : type.IsGenericType && ApiRecord.IsRecordType(type.GetGenericArguments()[0]) ? (ApiRecord.For(type.GetGenericArguments()[0]), true)
         : null;
 
     private static JsonObject Sample(ApiRecord record) => new(record.Members.Select(member => KeyValuePair.Create(member.Name, Sample(member))));
@@ -136,7 +136,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
         {
             ({ } record, true) => new JsonArray(Sample(record)),
             ({ } record, false) => Sample(record),
-            _ when member.Allowed is { } allowed => JsonSerializer.SerializeToNode(allowed[0]),
+            _ when member.AllowedValues is { } allowed => JsonSerializer.SerializeToNode(allowed[0]),
             _ when member.Type == typeof(string) => member.Pattern is null ? "x" : "USDC",
             _ when member.Type == typeof(bool) => false,
             _ when member.Type == typeof(byte[]) => "eA==",

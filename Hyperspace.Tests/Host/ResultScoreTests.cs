@@ -27,22 +27,22 @@ public class ResultScoreTests
     [InlineData("5", 1)]
     public void Result_is_scored_by_its_content(string json, double score)
     {
-        Assert.Equal(score, ResultScore.Of(true, "as text", json, Asked));
+        Assert.Equal(score, ResultScore.Compute(true, "as text", json, Asked));
 
         // Many MCP servers return only text content.
-        Assert.Equal(score, ResultScore.Of(true, json, null, Asked));
-        Assert.Equal(0, ResultScore.Of(false, json, null, Asked));
+        Assert.Equal(score, ResultScore.Compute(true, json, null, Asked));
+        Assert.Equal(0, ResultScore.Compute(false, json, null, Asked));
     }
 
     [Theory]
-    [InlineData("", null, ResultScore.Silent)]
-    [InlineData(" \n", null, ResultScore.Silent)]
-    [InlineData("{}", null, ResultScore.Silent)]
-    [InlineData("", "{}", ResultScore.Silent)]
+    [InlineData("", null, ResultScore.Neutral)]
+    [InlineData(" \n", null, ResultScore.Neutral)]
+    [InlineData("{}", null, ResultScore.Neutral)]
+    [InlineData("", "{}", ResultScore.Neutral)]
     [InlineData("[image image/png]", "{}", 1)]
     [InlineData("", """{"sum":5}""", 1)]
     [InlineData("Written.", null, 1)]
     [InlineData("{not json", null, 1)]
     public void Result_without_any_output_gets_the_silent_score(string content, string? structured, double score) =>
-        Assert.Equal(score, ResultScore.Of(true, content, structured, ""));
+        Assert.Equal(score, ResultScore.Compute(true, content, structured, ""));
 }

@@ -16,7 +16,7 @@ public sealed class StoredJsonTests
     [InlineData("null", JsonValueKind.Null)]
     public void Stored_json_is_returned_as_json(string text, JsonValueKind kind)
     {
-        var json = ApiResults.Stored(text)!.Value;
+        var json = ApiResults.ToJsonElement(text)!.Value;
 
         Assert.Equal(kind, json.ValueKind);
         Assert.Equal(text.Trim(), json.GetRawText());
@@ -31,5 +31,5 @@ public sealed class StoredJsonTests
     [InlineData("[page.md] a fox")]
     [InlineData("[page.md, a fox]")]
     [InlineData("{")]
-    public void Stored_text_that_is_not_json_is_returned_as_a_string(string text) => Assert.Equal(text, ApiResults.Stored(text)!.Value.GetString());
+    public void Stored_text_that_is_not_json_is_returned_as_a_string(string text) => Assert.Equal(text, ApiResults.ToJsonElement(text)!.Value.GetString());
 }

@@ -33,11 +33,11 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
             await RestartAsync(pair, isSeller, ShopPair.Later);
         }
 
-        (isSeller ? pair.Seller : pair.Buyer).DieAt(point);
+        (isSeller ? pair.Seller : pair.Buyer).CrashAt(point);
         var session = await pair.BeginAsync();
         var clock = Stopwatch.StartNew();
         using var timeout = new CancellationTokenSource(Timeout);
-        var died = (isSeller ? pair.Seller : pair.Buyer).ExitedAsync(timeout.Token);
+        var died = (isSeller ? pair.Seller : pair.Buyer).WaitForExitAsync(timeout.Token);
         var first = await pair.FetchAsync(session, point);
         if (point is ChargeFaults.Failed or ChargeFaults.Retried)
         {
@@ -88,9 +88,9 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
         var pair = await fixture.Value;
         await pair.ReviveAsync();
         var (tokens, books, session) = (await pair.TokensAsync(), await pair.BooksAsync(), await pair.BeginAsync());
-        pair.Seller.DieAt(ChargeFaults.GivenBack);
+        pair.Seller.CrashAt(ChargeFaults.GivenBack);
         using var timeout = new CancellationTokenSource(Timeout);
-        var died = pair.Seller.ExitedAsync(timeout.Token);
+        var died = pair.Seller.WaitForExitAsync(timeout.Token);
         pair.Tool.Break(true);
         Assert.StartsWith("PAYMENT_PENDING", await pair.FetchAsync(session, "given-back"), StringComparison.Ordinal);
         Assert.Equal(137, await died);

@@ -71,11 +71,11 @@ internal sealed class ShopPair : IAsyncDisposable
 
     public async Task StartSellerAsync(IReadOnlyList<string> settling) =>
         Seller = await ChildPeer.StartAsync(
-            new ChildPeerOptions("seller", SellerData, Arguments: ["--pay-listen", _shop, .. settling], IsMortal: true),
+            new ChildPeerOptions("seller", SellerData, Arguments: ["--pay-listen", _shop, .. settling], IsFaultInjectionEnabled: true),
             CancellationToken.None
         );
 
-    public async Task StartBuyerAsync() => Buyer = await ChildPeer.StartAsync(new ChildPeerOptions("buyer", BuyerData, IsMortal: true), CancellationToken.None);
+    public async Task StartBuyerAsync() => Buyer = await ChildPeer.StartAsync(new ChildPeerOptions("buyer", BuyerData, IsFaultInjectionEnabled: true), CancellationToken.None);
 
     /// <summary>Restarts any peer that is not running, for example after a failed test.</summary>
     public async Task ReviveAsync()

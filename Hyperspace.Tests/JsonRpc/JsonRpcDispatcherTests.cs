@@ -13,13 +13,13 @@ public class JsonRpcDispatcherTests
 {
     private static readonly JsonRpcDispatcher Dispatcher = new(
         [
-            ApiMethod.Of((Echo request, CancellationToken _) => Task.FromResult(request.Text)),
-            ApiMethod.Of((Price request, CancellationToken _) => Task.FromResult((long)(request.Amount * 1_000_000))),
-            ApiMethod.Of(
+            ApiMethod.Create((Echo request, CancellationToken _) => Task.FromResult(request.Text)),
+            ApiMethod.Create((Price request, CancellationToken _) => Task.FromResult((long)(request.Amount * 1_000_000))),
+            ApiMethod.Create(
                 (Refuse _, CancellationToken _) =>
-                    Task.FromException<string>(JsonRpcException.Refused(new Refusal(ErrorCodes.BudgetExceeded, "Raise the budget.")))
+                    Task.FromException<string>(JsonRpcException.FromRefusal(new Refusal(ErrorCodes.BudgetExceeded, "Raise the budget.")))
             ),
-            ApiMethod.Of((Fail _, CancellationToken _) => Task.FromException<string>(new InvalidOperationException("inside"))),
+            ApiMethod.Create((Fail _, CancellationToken _) => Task.FromException<string>(new InvalidOperationException("inside"))),
         ],
         NullLogger<JsonRpcDispatcher>.Instance
     );
@@ -67,7 +67,7 @@ public class JsonRpcDispatcherTests
         var codes = typeof(ErrorCodes).GetFields().Select(f => (string)f.GetRawConstantValue()!).Order(StringComparer.Ordinal);
         Assert.Equal(codes, JsonRpcException.Table.Select(t => t.Code).Order(StringComparer.Ordinal));
         Assert.Equal(JsonRpcException.Table.Count(), JsonRpcException.Table.Select(t => t.Number).Distinct().Count());
-        Assert.All(JsonRpcException.Table, t => Assert.Equal(t.Number, JsonRpcException.Refused(new Refusal(t.Code, "No.")).Code));
+        Assert.All(JsonRpcException.Table, t => Assert.Equal(t.Number, JsonRpcException.FromRefusal(new Refusal(t.Code, "No.")).Code));
     }
 
     [Theory]
@@ -109,7 +109,7 @@ public class JsonRpcDispatcherTests
     [Fact]
     public async Task Oversized_batch_and_deeply_nested_JSON_are_rejected()
     {
-        Assert.Contains("-32600", await AskAsync("[" + string.Join(',', Enumerable.Repeat("1", ApiLimits.BatchCalls + 1)) + "]"), StringComparison.Ordinal);
+        Assert.Contains("-32600", await AskAsync("[" + string.Join(',', Enumerable.Repeat("1", ApiLimits.MaxBatchCalls + 1)) + "]"), StringComparison.Ordinal);
         Assert.Contains("-32700", await AskAsync(new string('[', 100_000)), StringComparison.Ordinal);
     }
 

@@ -40,10 +40,10 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
         var (before, refunds) = (await SpentAsync(pair.Payee), await PaidPair.RefundsAsync(pair.Payee, "payee"));
         var served = pair.Tool.Served;
         var victim = isPayer ? pair.Payer : pair.Payee;
-        victim.DieAt(point);
+        victim.CrashAt(point);
         string? session = null;
         using var timeout = new CancellationTokenSource(Timeout);
-        var died = victim.ExitedAsync(timeout.Token);
+        var died = victim.WaitForExitAsync(timeout.Token);
         var life = LiveAsync(pair, id => session = id);
 
         // Exit code 137 (128 + SIGKILL) shows that the process died at the crash point and not from another cause.

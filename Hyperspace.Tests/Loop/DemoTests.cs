@@ -17,8 +17,8 @@ public class DemoTests
             var report = await new DemoScenario(directory.FullName, Path.Combine(Root(), "docs"), step => phases.Add(step.Phase)).RunAsync(deadline.Token);
 
             Assert.Equal(["start", "start", "start", "offer", "discover", "fail alone", "discover", "run, settle", "gossip", "learned", "settle"], phases);
-            Assert.True(DemoReport.RateOf(report.Before) < DemoReport.RateOf(report.After));
-            Assert.Equal(1, DemoReport.RateOf(report.After));
+            Assert.True(DemoReport.GetSuccessRate(report.Before) < DemoReport.GetSuccessRate(report.After));
+            Assert.Equal(1, DemoReport.GetSuccessRate(report.After));
             Assert.Equal(report.Money.Sum(m => m.PaidOverChannels), report.Money.Sum(m => m.Received));
             Assert.NotEmpty(report.Bullets);
             Assert.DoesNotContain(Process.GetProcesses(), p => CommandLineOf(p).Contains(directory.FullName, StringComparison.Ordinal));

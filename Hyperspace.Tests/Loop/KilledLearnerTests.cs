@@ -57,7 +57,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             var heard = Both(held, (await _observer.PullAsync(_victim, LearningStorm.TaskType)).Bullets);
             await stopped.CancelAsync();
             _victim.Kill();
-            Assert.Equal(137, await _victim.ExitedAsync(CancellationToken.None));
+            Assert.Equal(137, await _victim.WaitForExitAsync(CancellationToken.None));
             await storming;
             await _victim.DisposeAsync();
             CheckFiles(storm, round);

@@ -110,7 +110,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
     private async Task KillAsync()
     {
         _peer.Kill();
-        Assert.Equal(137, await _peer.ExitedAsync(CancellationToken.None));
+        Assert.Equal(137, await _peer.WaitForExitAsync(CancellationToken.None));
         await _peer.DisposeAsync();
         await StartAsync();
     }

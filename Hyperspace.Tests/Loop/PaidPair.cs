@@ -98,7 +98,7 @@ internal sealed class PaidPair : IAsyncDisposable
 
     public async Task StartPayeeAsync() =>
         Payee = await ChildPeer.StartAsync(
-            new ChildPeerOptions("payee", PayeeData, Listen: $"/ip4/127.0.0.1/tcp/{_payeePort}", IsMortal: true)
+            new ChildPeerOptions("payee", PayeeData, Listen: $"/ip4/127.0.0.1/tcp/{_payeePort}", IsFaultInjectionEnabled: true)
             {
                 Environment = EnvironmentOf("payee"),
                 Program = _payeeProgram,
@@ -108,7 +108,7 @@ internal sealed class PaidPair : IAsyncDisposable
 
     public async Task StartPayerAsync() =>
         Payer = await ChildPeer.StartAsync(
-            new ChildPeerOptions("payer", PayerData, Bootstrap: Proxy?.Address.WithPeer(PeerId.Parse(Payee.PeerId)).ToString() ?? Payee.Listen, IsMortal: true)
+            new ChildPeerOptions("payer", PayerData, Bootstrap: Proxy?.Address.WithPeer(PeerId.Parse(Payee.PeerId)).ToString() ?? Payee.Listen, IsFaultInjectionEnabled: true)
             {
                 Environment = EnvironmentOf("payer"),
             },
@@ -169,10 +169,10 @@ internal sealed class PaidPair : IAsyncDisposable
             await GiveUpAsync(InvokeAsync(sessionId, number, timeoutMs, key: key));
         }
 
-        Payee.DieAt("payee.delivered");
+        Payee.CrashAt("payee.delivered");
         gate.Open();
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        Assert.Equal(137, await Payee.ExitedAsync(timeout.Token));
+        Assert.Equal(137, await Payee.WaitForExitAsync(timeout.Token));
     }
 
     /// <summary>Waits for a call to fail or time out.</summary>

@@ -17,7 +17,7 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
         var (session, served, spent) = (await pair.BeginAsync(1), pair.Tool.Served, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
         if (point is not null)
         {
-            pair.Payer.DieAt(point);
+            pair.Payer.CrashAt(point);
         }
 
         using var gate = point is null ? pair.Tool.Close() : null;
@@ -30,7 +30,7 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
 
         // If the payment is persisted asynchronously, the first response may still arrive.
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        Assert.Equal(137, await pair.Payer.ExitedAsync(timeout.Token));
+        Assert.Equal(137, await pair.Payer.WaitForExitAsync(timeout.Token));
         await Task.WhenAny(call);
         await RestartPayerAsync(pair);
         gate?.Open();

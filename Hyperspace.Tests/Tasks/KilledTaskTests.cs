@@ -104,7 +104,7 @@ public sealed class KilledTaskTests : IAsyncLifetime
         );
         await reached.Task.WaitAsync(Bound);
         _peers[victim].Kill();
-        await _peers[victim].ExitedAsync(CancellationToken.None);
+        await _peers[victim].WaitForExitAsync(CancellationToken.None);
         await _peers[victim].DisposeAsync();
         await StartAsync(victim);
         foreach (var agent in _agents.Where(a => a.Name == victim).ToList())

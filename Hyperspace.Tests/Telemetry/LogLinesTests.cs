@@ -72,7 +72,7 @@ public class LogLinesTests
             .Concat(typeof(PeerId).Assembly.GetTypes())
             .Select(type => type.FullName!)
             .Where(name => name.StartsWith("Hyperspace.", StringComparison.Ordinal))
-            .GroupBy(LogAreas.Of, name => string.Join('.', name.Split('.', '+').Take(3)))
+            .GroupBy(LogAreas.FromCategory, name => string.Join('.', name.Split('.', '+').Take(3)))
             .ToDictionary(area => area.Key, area => area.Distinct().Order(StringComparer.Ordinal).ToList());
         Assert.Equal(LogAreas.All.Except(["api"]).Order(StringComparer.Ordinal), areas.Keys.Order(StringComparer.Ordinal));
         Assert.All(areas[LogAreas.Peer], part =>
@@ -146,7 +146,7 @@ public class LogLinesTests
     {
         using var writer = new StringWriter();
         var entry = new LogEntry<IReadOnlyList<KeyValuePair<string, object?>>>(level, category, 0, state ?? [], exception, (_, _) => message);
-        new LogLines(isJson, Time).Write(entry, null, writer);
+        new LogLineFormatter(isJson, Time).Write(entry, null, writer);
         return writer.ToString();
     }
 

@@ -44,7 +44,7 @@ public class TelemetrySettingsTests
     public void Invalid_setting_is_reported_without_revealing_secrets(string environment, string words, bool leaves)
     {
         var told = new HashSet<string>();
-        Assert.Equal(leaves, Read(environment, sentence => told.Add(sentence)).Any);
+        Assert.Equal(leaves, Read(environment, sentence => told.Add(sentence)).IsEnabled);
         Assert.Contains(words, Assert.Single(told), StringComparison.Ordinal);
         Assert.DoesNotContain("secret", told.Single(), StringComparison.Ordinal);
     }

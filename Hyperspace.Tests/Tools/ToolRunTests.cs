@@ -268,7 +268,7 @@ public class ToolRunTests
         var reply = new JsonObject
         {
             ["result"] = JsonSerializer.SerializeToNode(
-                ApiResults.Of(
+                ApiResults.From(
                     new InvocationResult(run.Ok, run.Content, run.Structured, run.Error, TimeSpan.Zero, Amount.MicroUsdc(0), null)
                     {
                         Blocks = run.Blocks,

@@ -39,11 +39,11 @@ public class TranscriptReaderTests
         var transcript = TranscriptReader.Read(ClaudeCode);
 
         Assert.Equal(0, transcript.SkippedLines);
-        Assert.Equal([PastEnding.Corrected, PastEnding.Answered], transcript.Runs.Select(run => run.Ending));
+        Assert.Equal([TranscriptRunOutcome.Corrected, TranscriptRunOutcome.Answered], transcript.Runs.Select(run => run.Ending));
         Assert.Equal("No, that is wrong: it must be called greeting", transcript.Runs[1].Request);
         Assert.Equal([("Bash", false), ("Edit", true), ("Bash", true)], transcript.Runs[1].Calls.Select(call => (call.Name, call.Ok)));
         Assert.All(transcript.Runs[1].Calls, call => Assert.InRange(call.Duration, TimeSpan.FromMilliseconds(1), TimeSpan.FromMinutes(1)));
-        Assert.Equal(["/home/jane/src/acme-billing"], transcript.Runs[1].Places);
+        Assert.Equal(["/home/jane/src/acme-billing"], transcript.Runs[1].Locations);
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public class TranscriptReaderTests
         Assert.Equal("The function in greet.py is called greeting now.", run.Answer);
         Assert.Equal([("hi\n", false), ("def greet():\n    print(\"hi\")\n\ngreet()\n", true), ("", true)], run.Calls.Select(call => (call.Output, call.Ok)));
         Assert.Equal("cat greet.py", run.Calls[1].Input.GetProperty("cmd").GetString());
-        Assert.Contains("git@github.com:acme-corp/acme-billing.git", run.Places);
+        Assert.Contains("git@github.com:acme-corp/acme-billing.git", run.Locations);
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public class TranscriptReaderTests
             })
         );
 
-        Assert.Equal(reward, RecordedForm.RewardOf(Assert.Single(TranscriptReader.Read(Encoding.UTF8.GetBytes(lines)).Runs)));
+        Assert.Equal(reward, TranscriptRunConverter.EstimateReward(Assert.Single(TranscriptReader.Read(Encoding.UTF8.GetBytes(lines)).Runs)));
     }
 
     [Fact]
@@ -110,8 +110,8 @@ public class TranscriptReaderTests
     {
         foreach (var run in new[] { ClaudeCode, Codex }.SelectMany(file => TranscriptReader.Read(file).Runs))
         {
-            var recorded = RecordedForm
-                .Of(run, null, new PersonalDataRedactor([.. run.Places, "git@github.com:acme-corp/acme-billing.git", "Jane Doe"]))
+            var recorded = TranscriptRunConverter
+                .ToRecordParameters(run, null, new PersonalDataRedactor([.. run.Locations, "git@github.com:acme-corp/acme-billing.git", "Jane Doe"]))
                 .ToJsonString();
             foreach (var secret in new[] { "jane", "doe", "acme", "billing", "/home", "src" })
             {
@@ -126,9 +126,9 @@ public class TranscriptReaderTests
         var name = string.Concat(Enumerable.Repeat("acmebilling ", 2000));
         for (var before = 0; before < 40; before++)
         {
-            var call = new PastCall("Bash", default, new string('.', before) + " " + name, true, TimeSpan.Zero);
-            var run = new PastRun("id", DateTimeOffset.UnixEpoch, "list", null, [call], PastEnding.Answered, ["/home/jane/acme-billing"]);
-            var output = RecordedForm.Of(run, null, new PersonalDataRedactor(run.Places))["steps"]![0]!["output"]!.GetValue<string>();
+            var call = new TranscriptToolCall("Bash", default, new string('.', before) + " " + name, true, TimeSpan.Zero);
+            var run = new TranscriptRun("id", DateTimeOffset.UnixEpoch, "list", null, [call], TranscriptRunOutcome.Answered, ["/home/jane/acme-billing"]);
+            var output = TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor(run.Locations))["steps"]![0]!["output"]!.GetValue<string>();
             Assert.DoesNotContain("acm", output, StringComparison.Ordinal);
             Assert.DoesNotContain("bil", output, StringComparison.Ordinal);
             Assert.InRange(output.Length, 150, 201);
@@ -156,7 +156,7 @@ public class TranscriptReaderTests
     {
         foreach (var run in TranscriptReader.Read(file).Runs)
         {
-            Assert.NotEmpty(RecordedForm.Of(run, null, new PersonalDataRedactor(run.Places))["steps"]!.AsArray());
+            Assert.NotEmpty(TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor(run.Locations))["steps"]!.AsArray());
         }
     }
 

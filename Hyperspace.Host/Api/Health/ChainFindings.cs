@@ -11,15 +11,15 @@ internal static class ChainFindings
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Checks all configured chains.</summary>
-    public static async Task<IReadOnlyList<Finding>> LookAsync(PeerOptions options, ReadOnlyMemory<byte> wallet, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Finding>> CheckAsync(PeerOptions options, ReadOnlyMemory<byte> wallet, CancellationToken cancellationToken)
     {
         var statuses = await Task.WhenAll(options.Chains.Select(chain => ChainStatus.ReadAsync(chain, wallet, Timeout, cancellationToken)));
         var address = Hex.Encode(wallet.Span);
-        return [.. statuses.Select(status => Of(status, address)).OfType<Finding>()];
+        return [.. statuses.Select(status => FromStatus(status, address)).OfType<Finding>()];
     }
 
     /// <summary>Returns the finding for a chain's status, or null if the chain has no problem.</summary>
-    internal static Finding? Of(ChainStatus status, string address) =>
+    internal static Finding? FromStatus(ChainStatus status, string address) =>
         status switch
         {
             { Problem: { } problem } => Findings.Broken(

@@ -6,35 +6,35 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Host.Api.Health;
 
 /// <summary>Returns the number of free bytes on the disk that contains a directory.</summary>
-internal delegate long FreeSpace(string directory);
+internal delegate long FreeSpaceProvider(string directory);
 
 /// <summary>Checks that a data directory is usable.</summary>
 internal static class DirectoryFindings
 {
     /// <summary>The minimum free disk space. Below this value the peer is reported as down.</summary>
-    public const long LeastFreeBytes = 16 * Mebibyte;
+    public const long MinFreeBytes = 16 * Mebibyte;
 
     private const long Mebibyte = 1024 * 1024;
-    private const long LittleFreeBytes = 512 * Mebibyte;
+    private const long LowSpaceWarningBytes = 512 * Mebibyte;
     private static readonly string[] KeyFiles = ["identity.key", "wallet.key"];
     private static readonly string[] Databases = ["payments.db", "journal.db", "memory.db", "learning.db", "matrix.db"];
 
     /// <summary>Returns the number of free bytes on the disk that contains a directory.</summary>
-    public static long FreeOf(string directory) => new DriveInfo(Path.GetFullPath(directory)).AvailableFreeSpace;
+    public static long GetFreeBytes(string directory) => new DriveInfo(Path.GetFullPath(directory)).AvailableFreeSpace;
 
     /// <summary>Returns a finding if free disk space is low, or null otherwise.</summary>
-    public static Finding? Disk(string directory, long free) =>
-        free >= LittleFreeBytes ? null
-        : free >= LeastFreeBytes
-            ? Findings.Warning("disk", $"The disk that contains {directory} has only {free / Mebibyte} MiB free.", "Free up disk space before the journals run out of it.")
+    public static Finding? CheckDisk(string directory, long freeBytes) =>
+        freeBytes >= LowSpaceWarningBytes ? null
+        : freeBytes >= MinFreeBytes
+            ? Findings.Warning("disk", $"The disk that contains {directory} has only {freeBytes / Mebibyte} MiB free.", "Free up disk space before the journals run out of it.")
         : Findings.Broken(
             "disk",
-            $"The disk that contains {directory} is full ({free / Mebibyte} MiB free). Requests that cannot be written to the journal are rejected.",
+            $"The disk that contains {directory} is full ({freeBytes / Mebibyte} MiB free). Requests that cannot be written to the journal are rejected.",
             "Free up disk space. The peer then recovers automatically."
         );
 
     /// <summary>Returns a finding if files cannot be created in a directory, or null otherwise.</summary>
-    public static Finding? Permission(string directory)
+    public static Finding? CheckWritable(string directory)
     {
         var probe = Path.Combine(directory, $".probe-{Guid.NewGuid():N}");
         try
@@ -56,14 +56,14 @@ internal static class DirectoryFindings
     }
 
     /// <summary>Returns a finding if a key file is missing or unreadable, or null if the keys are valid or have not been created yet.</summary>
-    public static Finding? Keys(string directory)
+    public static Finding? CheckKeys(string directory)
     {
-        var there = KeyFiles.Where(file => File.Exists(Path.Combine(directory, file))).ToList();
-        if (there.Count == 1)
+        var present = KeyFiles.Where(file => File.Exists(Path.Combine(directory, file))).ToList();
+        if (present.Count == 1)
         {
             return Findings.Broken(
                 "keys",
-                $"{directory} contains {there[0]}, but {KeyFiles.Except(there).Single()} is missing.",
+                $"{directory} contains {present[0]}, but {KeyFiles.Except(present).Single()} is missing.",
                 "Restore the missing key from a backup before you start the peer. "
                     + "Otherwise the peer generates a new key, and everything that belongs to the old key is lost."
             );
@@ -71,7 +71,7 @@ internal static class DirectoryFindings
 
         try
         {
-            _ = there.Count == 0 ? null : IdentityStore.LoadOrCreate(directory, TimeProvider.System);
+            _ = present.Count == 0 ? null : IdentityStore.LoadOrCreate(directory, TimeProvider.System);
             return null;
         }
         catch (Exception e) when (e is IdentityStoreException or InvalidDataException or IOException or UnauthorizedAccessException)
@@ -81,11 +81,11 @@ internal static class DirectoryFindings
     }
 
     /// <summary>Returns a finding for each corrupt database. No peer may be running on the directory.</summary>
-    public static IEnumerable<Finding> Journals(string directory) =>
+    public static IEnumerable<Finding> CheckJournals(string directory) =>
         from file in Databases
         let path = Path.Combine(directory, file)
         where File.Exists(path)
-        let damage = DamageOf(path)
+        let damage = CheckIntegrity(path)
         where damage is not null
         select Findings.Broken(
             "journals",
@@ -99,7 +99,7 @@ internal static class DirectoryFindings
     /// <summary>Returns whether the peer of a data directory stores its state in PostgreSQL.</summary>
     public static bool HasDatabase(string directory) => File.Exists(Path.Combine(directory, DatabaseOptions.MarkerFileName));
 
-    private static string? DamageOf(string path)
+    private static string? CheckIntegrity(string path)
     {
         try
         {

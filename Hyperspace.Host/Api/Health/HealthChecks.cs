@@ -20,7 +20,7 @@ internal static class HealthChecks
     private static readonly TimeSpan LockTimeout = CheckTimeout / 2;
 
     /// <summary>The actor keys of the components to probe, by display name.</summary>
-    public static IReadOnlyDictionary<string, Type> Parts { get; } =
+    public static IReadOnlyDictionary<string, Type> Components { get; } =
         new Dictionary<string, Type>
         {
             ["sessions"] = typeof(ActorKeys.Sessions),
@@ -47,41 +47,41 @@ internal static class HealthChecks
     public static IServiceCollection AddPeerHealth(this IServiceCollection services, PeerOptions options)
     {
         services.AddSingleton<PeerHealth>();
-        services.TryAddSingleton<FreeSpace>(DirectoryFindings.FreeOf);
+        services.TryAddSingleton<FreeSpaceProvider>(DirectoryFindings.GetFreeBytes);
         var checks = services
             .AddHealthChecks()
-            .Add(Check("disk", (s, _) => Task.FromResult(DiskOf(s.GetRequiredService<FreeSpace>()(options.DataDirectory)))))
-            .Add(Check("journal", (_, stop) => JournalAsync(options, Journals.Default, stop)))
-            .Add(Check("payments", (_, stop) => JournalAsync(options, Journals.Payments, stop)));
-        foreach (var (name, key) in Parts)
+            .Add(CreateCheck("disk", (s, _) => Task.FromResult(CheckDisk(s.GetRequiredService<FreeSpaceProvider>()(options.DataDirectory)))))
+            .Add(CreateCheck("journal", (_, stop) => CheckJournalAsync(options, Journals.Default, stop)))
+            .Add(CreateCheck("payments", (_, stop) => CheckJournalAsync(options, Journals.Payments, stop)));
+        foreach (var (name, key) in Components)
         {
-            checks.Add(Part(name, key, options));
+            checks.Add(CreateComponentCheck(name, key, options));
         }
 
         return services;
     }
 
-    private static HealthCheckRegistration Check(string name, Func<IServiceProvider, CancellationToken, Task<HealthCheckResult>> look) =>
-        new(name, services => new Look(stop => look(services, stop)), HealthStatus.Unhealthy, tags: null, CheckTimeout);
+    private static HealthCheckRegistration CreateCheck(string name, Func<IServiceProvider, CancellationToken, Task<HealthCheckResult>> check) =>
+        new(name, services => new DelegateCheck(stop => check(services, stop)), HealthStatus.Unhealthy, tags: null, CheckTimeout);
 
     /// <summary>
     /// Creates the health check for a component. Any response counts as healthy, except a reported problem (degraded) or a refusal caused by the component's
     /// journal (unhealthy).
     /// </summary>
-    private static HealthCheckRegistration Part(string name, Type key, PeerOptions options) => Check(name, async (services, stop) =>
+    private static HealthCheckRegistration CreateComponentCheck(string name, Type key, PeerOptions options) => CreateCheck(name, async (services, stop) =>
         {
-            if (!services.GetRequiredService<IReadOnlyActorRegistry>().TryGet(key, out var part))
+            if (!services.GetRequiredService<IReadOnlyActorRegistry>().TryGet(key, out var component))
             {
                 return HealthCheckResult.Unhealthy("The component has not been started.");
             }
 
             // Sessions are sharded, and even a session that does not exist responds. In a cluster that session could live on another member, which the peer
             // does not depend on, so probe the shard region instead.
-            object question =
+            object probe =
                 key != typeof(ActorKeys.Sessions) ? new HealthProbe()
                 : options.Cluster is null ? new SessionCommands.Get(new SessionId("health"))
                 : GetCurrentRegions.Instance;
-            return await part.Ask<object>(question, Timeout.InfiniteTimeSpan, stop) switch
+            return await component.Ask<object>(probe, Timeout.InfiniteTimeSpan, stop) switch
             {
                 HealthProbeResult { Problem: { } problem } => HealthCheckResult.Degraded(problem),
                 Refusal { Code: not ErrorCodes.SessionNotFound } refusal => HealthCheckResult.Unhealthy(refusal.Message),
@@ -89,7 +89,7 @@ internal static class HealthChecks
             };
         });
 
-    private static async Task<HealthCheckResult> JournalAsync(PeerOptions options, string journal, CancellationToken stop)
+    private static async Task<HealthCheckResult> CheckJournalAsync(PeerOptions options, string journal, CancellationToken stop)
     {
         try
         {
@@ -103,18 +103,18 @@ internal static class HealthChecks
         }
     }
 
-    private static HealthCheckResult DiskOf(long free) =>
-        free < DirectoryFindings.LeastFreeBytes
-            ? HealthCheckResult.Unhealthy($"The data directory's disk has only {free / 1024 / 1024} MiB free.")
+    private static HealthCheckResult CheckDisk(long freeBytes) =>
+        freeBytes < DirectoryFindings.MinFreeBytes
+            ? HealthCheckResult.Unhealthy($"The data directory's disk has only {freeBytes / 1024 / 1024} MiB free.")
             : HealthCheckResult.Healthy();
 
-    private sealed class Look(Func<CancellationToken, Task<HealthCheckResult>> look) : IHealthCheck
+    private sealed class DelegateCheck(Func<CancellationToken, Task<HealthCheckResult>> check) : IHealthCheck
     {
         public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
         {
             try
             {
-                return await look(cancellationToken);
+                return await check(cancellationToken);
             }
             catch (OperationCanceledException)
             {

@@ -11,27 +11,27 @@ namespace Hyperspace.Host.Api.Health;
 /// <summary>Diagnoses connectivity problems between peers. This type does no I/O.</summary>
 internal static class NetworkFindings
 {
-    private static readonly TimeSpan Tolerated = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// Checks the local clock against the median clock of the connected peers, so that a single wrong clock among many has no effect. Returns null if the skew
     /// is tolerable or there are no samples.
     /// </summary>
-    /// <param name="ahead">The amount by which each peer's clock is ahead of the local clock.</param>
-    public static Finding? Clock(IReadOnlyCollection<TimeSpan> ahead)
+    /// <param name="offsets">The amount by which each peer's clock is ahead of the local clock.</param>
+    public static Finding? CheckClockSkew(IReadOnlyCollection<TimeSpan> offsets)
     {
-        if (ahead.Count == 0 || ahead.Order().ElementAt(ahead.Count / 2) is var off && off.Duration() < Tolerated)
+        if (offsets.Count == 0 || offsets.Order().ElementAt(offsets.Count / 2) is var skew && skew.Duration() < MaxClockSkew)
         {
             return null;
         }
 
-        var place = off > TimeSpan.Zero ? "behind" : "ahead of";
+        var direction = skew > TimeSpan.Zero ? "behind" : "ahead of";
         return Findings.Broken(
             "clock",
-            ahead.Count == 1
-                ? $"This machine's clock is {Text(off.Duration())} {place} the clock of the only connected peer, so the two peers reject each "
+            offsets.Count == 1
+                ? $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clock of the only connected peer, so the two peers reject each "
                     + $"other's signed messages or treat them as stale."
-                : $"This machine's clock is {Text(off.Duration())} {place} the clocks of {ahead.Count} connected peers, so they reject this peer's "
+                : $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clocks of {offsets.Count} connected peers, so they reject this peer's "
                     + $"signed messages or treat them as stale.",
             "Enable network time synchronization (on Linux: 'timedatectl set-ntp true'), then restart the peer."
         );
@@ -40,19 +40,19 @@ internal static class NetworkFindings
     /// <summary>Creates the finding for a bootstrap address whose last dial failed.</summary>
     /// <param name="address">The bootstrap address.</param>
     /// <param name="failure">The failure of the last dial.</param>
-    /// <param name="isAlone">Whether the peer has no other connections.</param>
-    public static Finding Bootstrap(Multiaddr address, DialFailure failure, bool isAlone)
+    /// <param name="isIsolated">Whether the peer has no other connections.</param>
+    public static Finding CheckBootstrap(Multiaddr address, DialFailure failure, bool isIsolated)
     {
         var port = address.ValueOf("tcp") ?? "?";
         var isApi = port == PeerOptions.DefaultApiPort.ToString(CultureInfo.InvariantCulture);
-        var right = isApi
+        var portRemedy = isApi
             ? $"{port} is the default port of the local API. "
                 + $"Use the address shown under 'listen' by 'hyperspace status' on that peer, usually with port {PeerOptions.DefaultPort}."
             : $"Use the port shown under 'listen' by 'hyperspace status' on that peer (default: {PeerOptions.DefaultPort}).";
-        var (why, remedy) = failure.Problem switch
+        var (reason, remedy) = failure.Problem switch
         {
-            DialProblem.NobodyListens => ($"nothing is listening on port {port}", isApi ? right : $"Start that peer if it is not running. {right}"),
-            DialProblem.NoLibp2p => ($"the service on port {port} is not a libp2p peer", right),
+            DialProblem.NobodyListens => ($"nothing is listening on port {port}", isApi ? portRemedy : $"Start that peer if it is not running. {portRemedy}"),
+            DialProblem.NoLibp2p => ($"the service on port {port} is not a libp2p peer", portRemedy),
             DialProblem.NoAnswer => ("the host does not respond", $"Check that the machine is running and that its firewall and router allow inbound TCP port {port}."),
             DialProblem.UnknownName => ("the host name does not resolve", "Correct the host name, or check this machine's DNS configuration."),
             DialProblem.AnotherPeer => (
@@ -61,20 +61,20 @@ internal static class NetworkFindings
             ),
             _ => (failure.Reason.TrimEnd('.'), "Use the address shown under 'listen' by 'hyperspace status' on that peer."),
         };
-        var problem = $"Cannot reach the bootstrap peer {address}: {why}.";
-        return isAlone ? Findings.Broken("bootstrap", problem, remedy) : Findings.Warning("bootstrap", problem, remedy);
+        var problem = $"Cannot reach the bootstrap peer {address}: {reason}.";
+        return isIsolated ? Findings.Broken("bootstrap", problem, remedy) : Findings.Warning("bootstrap", problem, remedy);
     }
 
     /// <summary>Checks all configured bootstrap peers.</summary>
     /// <param name="options">The peer's configuration.</param>
     /// <param name="self">The local peer ID, or null if the peer has no key yet.</param>
     /// <param name="connected">The IDs of the connected peers.</param>
-    /// <param name="failureOf">A function that returns the failure of the last dial to an address, if any.</param>
-    public static IEnumerable<Finding> Bootstrap(
+    /// <param name="getLastFailure">A function that returns the failure of the last dial to an address, if any.</param>
+    public static IEnumerable<Finding> CheckBootstrap(
         PeerOptions options,
         PeerId? self,
         IReadOnlyCollection<PeerId> connected,
-        Func<Multiaddr, DialFailure?> failureOf
+        Func<Multiaddr, DialFailure?> getLastFailure
     )
     {
         foreach (var address in options.Bootstrap)
@@ -83,9 +83,9 @@ internal static class NetworkFindings
             {
                 yield return Findings.Warning("bootstrap", $"The bootstrap address {address} refers to this peer itself.", "Specify another peer, or remove the address.");
             }
-            else if ((address.PeerId is null || !connected.Contains(address.PeerId)) && failureOf(address) is { } failure)
+            else if ((address.PeerId is null || !connected.Contains(address.PeerId)) && getLastFailure(address) is { } failure)
             {
-                yield return Bootstrap(address, failure, connected.Count == 0);
+                yield return CheckBootstrap(address, failure, connected.Count == 0);
             }
         }
 
@@ -106,7 +106,7 @@ internal static class NetworkFindings
     /// <param name="options">The peer's configuration.</param>
     /// <param name="verdict">The reachability determined by other peers' probes.</param>
     /// <param name="listening">The addresses that the peer advertises.</param>
-    public static Finding? Reach(PeerOptions options, Reachability verdict, IReadOnlyList<Multiaddr> listening)
+    public static Finding? CheckReachability(PeerOptions options, Reachability verdict, IReadOnlyList<Multiaddr> listening)
     {
         if (verdict != Reachability.Private || options.Profile == PeerProfile.Light || listening.Any(a => a.IsRelayed))
         {
@@ -128,7 +128,7 @@ internal static class NetworkFindings
             );
     }
 
-    private static string Text(TimeSpan time) =>
+    private static string FormatDuration(TimeSpan time) =>
         time.TotalDays >= 2 ? $"{time.TotalDays:0} days"
         : time.TotalHours >= 1 ? $"{(int)time.TotalHours} h {time.Minutes} min"
         : $"{time.TotalMinutes:0} min";

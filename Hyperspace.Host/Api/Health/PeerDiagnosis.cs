@@ -18,40 +18,40 @@ internal sealed class PeerDiagnosis(
     AutoNatClient autoNat,
     PeerActors actors,
     PeerHealth health,
-    FreeSpace freeSpace
+    FreeSpaceProvider freeSpace
 )
 {
-    private static readonly TimeSpan Slow = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan ServersTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan SlowStartThreshold = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan McpCheckTimeout = TimeSpan.FromSeconds(8);
 
     // These components have dedicated checks below, so their health results are skipped.
-    private static readonly string[] LookedAt = ["disk", "tools"];
+    private static readonly string[] SeparatelyChecked = ["disk", "tools"];
 
     /// <summary>Runs all checks and returns the problems found.</summary>
-    public async Task<Client.Api.Diagnosis> LookAsync(CancellationToken cancellationToken)
+    public async Task<Client.Api.Diagnosis> DiagnoseAsync(CancellationToken cancellationToken)
     {
-        var parts = health.LookAsync();
-        var servers = ServersAsync(cancellationToken);
-        var chains = ChainFindings.LookAsync(options, identity.Wallet.Address, cancellationToken);
+        var parts = health.CheckAsync();
+        var servers = CheckMcpServersAsync(cancellationToken);
+        var chains = ChainFindings.CheckAsync(options, identity.Wallet.Address, cancellationToken);
         var (clocks, reach) = (network.ClockDifferences(), autoNat.State.Verdict);
-        var failing = (await parts).Parts!.Where(part => part.Value.Reason is not null && !LookedAt.Contains(part.Key)).ToList();
-        var isJournalDown = failing.Exists(part => part.Key is "journal" or "payments");
-        string[] known = ["parts", "disk", "permission", "bootstrap", "mcp"];
-        return Findings.Of(
+        var failing = (await parts).Parts!.Where(component => component.Value.Reason is not null && !SeparatelyChecked.Contains(component.Key)).ToList();
+        var isJournalDown = failing.Exists(component => component.Key is "journal" or "payments");
+        string[] alwaysChecked = ["parts", "disk", "permission", "bootstrap", "mcp"];
+        return Findings.ToDiagnosis(
             [
-                .. known,
+                .. alwaysChecked,
                 // List a check as performed only if it had data to evaluate.
                 .. clocks.Count == 0 ? [] : (string[])["clock"],
                 .. reach == Reachability.Unknown ? [] : (string[])["reach"],
                 .. options.Chains.Count == 0 ? [] : (string[])["chain"],
             ],
             [
-                DirectoryFindings.Disk(options.DataDirectory, freeSpace(options.DataDirectory)),
-                DirectoryFindings.Permission(options.DataDirectory),
-                .. failing.Select(part => Of(part, isJournalDown)),
-                NetworkFindings.Clock([.. clocks.Values]),
-                .. NetworkFindings.Bootstrap(options, identity.PeerId, network.ConnectedPeers, network.LastFailureOf),
-                NetworkFindings.Reach(options, reach, network.ListenAddresses),
+                DirectoryFindings.CheckDisk(options.DataDirectory, freeSpace(options.DataDirectory)),
+                DirectoryFindings.CheckWritable(options.DataDirectory),
+                .. failing.Select(component => ToFinding(component, isJournalDown)),
+                NetworkFindings.CheckClockSkew([.. clocks.Values]),
+                .. NetworkFindings.CheckBootstrap(options, identity.PeerId, network.ConnectedPeers, network.LastFailureOf),
+                NetworkFindings.CheckReachability(options, reach, network.ListenAddresses),
                 .. await servers,
                 .. await chains,
             ]
@@ -59,7 +59,7 @@ internal sealed class PeerDiagnosis(
     }
 
     /// <summary>Returns the finding for an MCP server, or null if the server has no problem.</summary>
-    internal static Finding? Of(McpServerStatus server) =>
+    internal static Finding? ToFinding(McpServerStatus server) =>
         server switch
         {
             { NeedsCredentials: true } => Findings.Broken(
@@ -73,7 +73,7 @@ internal sealed class PeerDiagnosis(
                 "Run the server's command manually or open its URL to see the error. "
                     + "If the command or URL has changed, run 'hyperspace tools import' again."
             ),
-            { StartingFor: { } since } when since > Slow => Findings.Warning(
+            { StartingFor: { } since } when since > SlowStartThreshold => Findings.Warning(
                 "mcp",
                 $"MCP server '{server.Name}' has been starting for {since.TotalSeconds:0} s.",
                 "Wait if npx or uvx is downloading the server for the first time. Otherwise, run the server's command manually to see why it is blocked."
@@ -81,9 +81,9 @@ internal sealed class PeerDiagnosis(
             _ => null,
         };
 
-    private static Finding Of(KeyValuePair<string, PartHealth> part, bool isJournalDown)
+    private static Finding ToFinding(KeyValuePair<string, PartHealth> component, bool isJournalDown)
     {
-        var problem = $"Component '{part.Key}' is {part.Value.Status}: {part.Value.Reason}";
+        var problem = $"Component '{component.Key}' is {component.Value.Status}: {component.Value.Reason}";
 
         // If a journal is down, the other components are blocked on it and a restart would not help.
         return isJournalDown
@@ -96,12 +96,12 @@ internal sealed class PeerDiagnosis(
             : Findings.Broken("parts", problem, "Check the log with 'hyperspace logs'. If the problem lasts more than a minute, restart the peer.");
     }
 
-    private async Task<IEnumerable<Finding>> ServersAsync(CancellationToken cancellationToken)
+    private async Task<IEnumerable<Finding>> CheckMcpServersAsync(CancellationToken cancellationToken)
     {
         try
         {
-            var list = await actors.AskAsync<ActorKeys.Tools, McpServerList>(new ToolCommands.CheckMcpServers(), ServersTimeout, cancellationToken);
-            return list.Servers.Select(Of).OfType<Finding>();
+            var list = await actors.AskAsync<ActorKeys.Tools, McpServerList>(new ToolCommands.CheckMcpServers(), McpCheckTimeout, cancellationToken);
+            return list.Servers.Select(ToFinding).OfType<Finding>();
         }
         catch (JsonRpcException e)
         {

@@ -14,63 +14,63 @@ namespace Hyperspace.Host.Api.Health;
 /// <param name="time">The time provider.</param>
 internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
 {
-    private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(1);
 
     // Gives sharding time to start. Messages that have to wait for sharding cause warnings in the log.
     private static readonly TimeSpan StartupDelay = TimeSpan.FromSeconds(1);
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _startedAt;
-    private Task<Client.Api.Health>? _look;
-    private long _lookedAt;
+    private Task<Client.Api.Health>? _cachedCheck;
+    private long _checkedAt;
 
     /// <summary>Whether the peer has started.</summary>
     public bool HasStarted => _started.Task.IsCompleted;
 
     /// <summary>Marks the peer as started.</summary>
-    public void Started()
+    public void MarkStarted()
     {
         _startedAt = time.GetTimestamp();
         _started.TrySetResult();
     }
 
     /// <summary>Waits for the peer to start. Returns false if the timeout elapses first.</summary>
-    public async Task<bool> StartsWithinAsync(TimeSpan wait, CancellationToken cancellationToken)
+    public async Task<bool> WaitForStartAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (!HasStarted && wait > TimeSpan.Zero)
+        if (!HasStarted && timeout > TimeSpan.Zero)
         {
-            await _started.Task.WaitAsync(wait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _started.Task.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return HasStarted;
     }
 
-    /// <summary>Returns whether no component is down in a report from <see cref="LookAsync"/>.</summary>
+    /// <summary>Returns whether no component is down in a report from <see cref="CheckAsync"/>.</summary>
     public static bool IsUp(Client.Api.Health health) => health.Status is "ok" or "degraded";
 
     /// <summary>Returns the health of each component. The overall status is that of the least healthy component.</summary>
-    public async Task<Client.Api.Health> LookAsync()
+    public async Task<Client.Api.Health> CheckAsync()
     {
         if (!HasStarted)
         {
             return new Client.Api.Health("starting");
         }
 
-        Task<Client.Api.Health> look;
+        Task<Client.Api.Health> check;
         lock (_lock)
         {
-            if (_look is null || (_look.IsCompleted && time.GetElapsedTime(_lookedAt) > Lifetime))
+            if (_cachedCheck is null || (_cachedCheck.IsCompleted && time.GetElapsedTime(_checkedAt) > CacheDuration))
             {
-                (_look, _lookedAt) = (DescribeAsync(), time.GetTimestamp());
+                (_cachedCheck, _checkedAt) = (RunChecksAsync(), time.GetTimestamp());
             }
 
-            look = _look;
+            check = _cachedCheck;
         }
 
-        return await look;
+        return await check;
     }
 
-    private async Task<Client.Api.Health> DescribeAsync()
+    private async Task<Client.Api.Health> RunChecksAsync()
     {
         if (time.GetElapsedTime(_startedAt) is var age && age < StartupDelay)
         {
@@ -80,12 +80,12 @@ internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
         var report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         var parts = report.Entries.ToDictionary(
             entry => entry.Key,
-            entry => new PartHealth(Name(entry.Value.Status), entry.Value.Status == HealthStatus.Healthy ? null : entry.Value.Description)
+            entry => new PartHealth(ToStatusName(entry.Value.Status), entry.Value.Status == HealthStatus.Healthy ? null : entry.Value.Description)
         );
-        return new Client.Api.Health(Name(report.Status), parts);
+        return new Client.Api.Health(ToStatusName(report.Status), parts);
     }
 
-    private static string Name(HealthStatus status) =>
+    private static string ToStatusName(HealthStatus status) =>
         status switch
         {
             HealthStatus.Healthy => "ok",

@@ -9,28 +9,28 @@ namespace Hyperspace.Host.Api.Health;
 /// <summary>Checks that a stopped peer could bind its configured ports.</summary>
 internal static class PortFindings
 {
-    private const string Listening = "0A";
+    private const string TcpListenState = "0A";
 
     /// <summary>Returns a finding if the API port cannot be bound, or null otherwise.</summary>
-    public static Finding? Api(int port) =>
-        port == 0 || WhyNot(IPAddress.Loopback, port) is not { } why
+    public static Finding? CheckApiPort(int port) =>
+        port == 0 || GetBindError(IPAddress.Loopback, port) is not { } error
             ? null
             : Findings.Broken(
                 "ports",
-                $"Cannot use API port {port}: {why.Problem}.",
-                $"{why.Remedy} the peer with a different --api-port (0 selects a free port)."
+                $"Cannot use API port {port}: {error.Problem}.",
+                $"{error.Remedy} the peer with a different --api-port (0 selects a free port)."
             );
 
     /// <summary>Returns a finding if a listen address cannot be bound. Returns null if the port is free or the address is not a local TCP port.</summary>
-    public static Finding? Listen(Multiaddr address) =>
+    public static Finding? CheckListenAddress(Multiaddr address) =>
         (address.ValueOf("ip4") ?? address.ValueOf("ip6")) is { } ip
         && int.TryParse(address.ValueOf("tcp"), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
         && port != 0
-        && WhyNot(IPAddress.Parse(ip), port) is { } why
-            ? Findings.Broken("ports", $"Cannot listen on {address}: {why.Problem}.", $"{why.Remedy} the peer with a different --listen address.")
+        && GetBindError(IPAddress.Parse(ip), port) is { } error
+            ? Findings.Broken("ports", $"Cannot listen on {address}: {error.Problem}.", $"{error.Remedy} the peer with a different --listen address.")
             : null;
 
-    private static (string Problem, string Remedy)? WhyNot(IPAddress address, int port)
+    private static (string Problem, string Remedy)? GetBindError(IPAddress address, int port)
     {
         try
         {
@@ -41,7 +41,7 @@ internal static class PortFindings
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
-            return (WhoHas(port) is { } program ? $"the port is in use by {program}" : "the port is in use by another program", "Stop that program, or start");
+            return (FindPortOwner(port) is { } program ? $"the port is in use by {program}" : "the port is in use by another program", "Stop that program, or start");
         }
         catch (SocketException e)
         {
@@ -52,13 +52,13 @@ internal static class PortFindings
     /// <summary>
     /// Returns the program that listens on a port, or null if it cannot be determined. Works only on Linux and for the current user's processes.
     /// </summary>
-    internal static string? WhoHas(int port)
+    internal static string? FindPortOwner(int port)
     {
         var sockets = ((string[])["/proc/net/tcp", "/proc/net/tcp6"])
             .Where(File.Exists)
             .SelectMany(File.ReadLines)
             .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-            .Where(columns => columns is [_, var local, _, Listening, ..] && local.EndsWith($":{port:X4}", StringComparison.Ordinal))
+            .Where(columns => columns is [_, var local, _, TcpListenState, ..] && local.EndsWith($":{port:X4}", StringComparison.Ordinal))
             .Select(columns => $"socket:[{columns[9]}]")
             .ToHashSet(StringComparer.Ordinal);
         return sockets.Count == 0
@@ -66,12 +66,12 @@ internal static class PortFindings
             : Directory
                 .EnumerateDirectories("/proc")
                 .Where(process => int.TryParse(Path.GetFileName(process), NumberStyles.None, CultureInfo.InvariantCulture, out _))
-                .Where(process => Handles(process).Any(sockets.Contains))
+                .Where(process => GetOpenHandles(process).Any(sockets.Contains))
                 .Select(process => $"'{File.ReadAllText(Path.Combine(process, "comm")).Trim()}' (process {Path.GetFileName(process)})")
                 .FirstOrDefault();
     }
 
-    private static IEnumerable<string> Handles(string process)
+    private static IEnumerable<string> GetOpenHandles(string process)
     {
         try
         {

@@ -16,33 +16,33 @@ namespace Hyperspace.Host.Api.Health;
 /// <param name="dataDirectory">The peer's data directory.</param>
 /// <param name="settings">A function that returns the settings that the peer would start with.</param>
 /// <param name="freeSpace">A function that returns the free disk space for a directory.</param>
-internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptions Options, int ApiPort)> settings, FreeSpace freeSpace)
+internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptions Options, int ApiPort)> settings, FreeSpaceProvider freeSpace)
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan ClockTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     // The checks that actually ran. The diagnosis does not mention the others.
     private readonly List<string> _checked = ["peer"];
 
     /// <summary>Runs all checks and returns the problems found.</summary>
-    public async Task<Client.Api.Diagnosis> LookAsync(CancellationToken cancellationToken)
+    public async Task<Client.Api.Diagnosis> DiagnoseAsync(CancellationToken cancellationToken)
     {
         if (!Directory.Exists(dataDirectory) && !File.Exists(dataDirectory))
         {
-            return Findings.Of(_checked, [NoPeer($"No peer has ever been started on {dataDirectory}.")]);
+            return Findings.ToDiagnosis(_checked, [CreateNotRunningFinding($"No peer has ever been started on {dataDirectory}.")]);
         }
 
         _checked.Add("permission");
-        if (DirectoryFindings.Permission(dataDirectory) is { } closed)
+        if (DirectoryFindings.CheckWritable(dataDirectory) is { } notWritable)
         {
             // Without write access, the directory lock cannot be tested to see whether a peer is running.
-            return Findings.Of(_checked, [closed]);
+            return Findings.ToDiagnosis(_checked, [notWritable]);
         }
 
-        if (IsTaken())
+        if (IsDirectoryLocked())
         {
-            return Findings.Of(
+            return Findings.ToDiagnosis(
                 _checked,
                 [
                     Findings.Broken(
@@ -58,20 +58,20 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         _checked.AddRange(["disk", "keys", "journals", "settings"]);
         List<Finding?> findings =
         [
-            NoPeer($"No peer is running on {dataDirectory}{LastWords()}."),
-            DirectoryFindings.Disk(dataDirectory, freeSpace(dataDirectory)),
-            DirectoryFindings.Keys(dataDirectory),
-            .. DirectoryFindings.Journals(dataDirectory),
+            CreateNotRunningFinding($"No peer is running on {dataDirectory}{DescribeLastLogError()}."),
+            DirectoryFindings.CheckDisk(dataDirectory, freeSpace(dataDirectory)),
+            DirectoryFindings.CheckKeys(dataDirectory),
+            .. DirectoryFindings.CheckJournals(dataDirectory),
         ];
         try
         {
             var (options, port) = settings();
-            findings.AddRange([.. await DatabaseAndPortsAsync(options, port, cancellationToken), .. await NetworkAsync(options, cancellationToken)]);
-            if (options.Chains.Count > 0 && DirectoryFindings.Keys(dataDirectory) is null)
+            findings.AddRange([.. await CheckDatabaseAndPortsAsync(options, port, cancellationToken), .. await CheckNetworkAsync(options, cancellationToken)]);
+            if (options.Chains.Count > 0 && DirectoryFindings.CheckKeys(dataDirectory) is null)
             {
                 _checked.Add("chain");
                 var wallet = IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).Wallet.Address;
-                findings.AddRange(await ChainFindings.LookAsync(options, wallet, cancellationToken));
+                findings.AddRange(await ChainFindings.CheckAsync(options, wallet, cancellationToken));
             }
         }
         catch (CommandException e)
@@ -79,10 +79,10 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
             findings.Add(Findings.FromMessage("settings", e.Message, "Correct the setting and start the peer again."));
         }
 
-        return Findings.Of(_checked, findings);
+        return Findings.ToDiagnosis(_checked, findings);
     }
 
-    private Finding NoPeer(string problem) =>
+    private Finding CreateNotRunningFinding(string problem) =>
         Findings.Broken(
             "peer",
             problem,
@@ -91,11 +91,11 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
                 + $"specify another directory with --data."
         );
 
-    private bool IsTaken()
+    private bool IsDirectoryLocked()
     {
         try
         {
-            DataDirectoryLock.Take(dataDirectory).Dispose();
+            DataDirectoryLock.Acquire(dataDirectory).Dispose();
             return false;
         }
         catch (CommandException)
@@ -105,7 +105,7 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
     }
 
     /// <summary>Returns a message suffix that quotes the last line of the background log if that line is an error, or an empty string otherwise.</summary>
-    private string LastWords()
+    private string DescribeLastLogError()
     {
         var log = Path.Combine(dataDirectory, BackgroundFiles.LogFileName);
         return File.Exists(log) && File.ReadLines(log).LastOrDefault(line => line.Length > 0) is { } last && last.StartsWith("Error", StringComparison.Ordinal)
@@ -113,18 +113,18 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
             : "";
     }
 
-    private async Task<IReadOnlyList<Finding?>> NetworkAsync(PeerOptions options, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<Finding?>> CheckNetworkAsync(PeerOptions options, CancellationToken cancellationToken)
     {
         using var keys = KeyPair.Generate();
         await using var network = new Libp2pSwitch(new SwitchOptions { KeyPair = keys, AgentVersion = options.AgentVersion });
         network.UseRelays();
         await Task.WhenAll(options.Bootstrap.Select(address => DialAsync(network, address, cancellationToken)));
         var connected = network.ConnectedPeers;
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(ClockTimeout);
-        while (network.ClockDifferences().Count < connected.Count && !limit.IsCancellationRequested)
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(ClockTimeout);
+        while (network.ClockDifferences().Count < connected.Count && !timeout.IsCancellationRequested)
         {
-            await Task.Delay(Look, limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         _checked.AddRange([
@@ -135,18 +135,18 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         // Having no bootstrap peers is not reported here, because the peer may have saved addresses from earlier runs.
         return
         [
-            NetworkFindings.Clock([.. network.ClockDifferences().Values]),
-            .. options.Bootstrap.Count == 0 ? [] : NetworkFindings.Bootstrap(options, null, connected, network.LastFailureOf),
+            NetworkFindings.CheckClockSkew([.. network.ClockDifferences().Values]),
+            .. options.Bootstrap.Count == 0 ? [] : NetworkFindings.CheckBootstrap(options, null, connected, network.LastFailureOf),
         ];
     }
 
     private static async Task DialAsync(Libp2pSwitch network, Multiaddr address, CancellationToken cancellationToken)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(DialTimeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(DialTimeout);
         try
         {
-            await network.DialAsync(address, limit.Token);
+            await network.DialAsync(address, timeout.Token);
         }
         catch (Exception e) when (e is IOException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
@@ -154,7 +154,7 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         }
     }
 
-    private async Task<IEnumerable<Finding?>> DatabaseAndPortsAsync(PeerOptions options, int apiPort, CancellationToken cancellationToken)
+    private async Task<IEnumerable<Finding?>> CheckDatabaseAndPortsAsync(PeerOptions options, int apiPort, CancellationToken cancellationToken)
     {
         if (options.Database is { } database)
         {
@@ -178,6 +178,6 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         }
 
         _checked.Add("ports");
-        return [PortFindings.Api(apiPort), .. options.Listen.Select(PortFindings.Listen)];
+        return [PortFindings.CheckApiPort(apiPort), .. options.Listen.Select(PortFindings.CheckListenAddress)];
     }
 }

@@ -4,25 +4,25 @@ namespace Hyperspace.Host.Api.JsonRpc;
 internal static class ApiLimits
 {
     /// <summary>The maximum size of an HTTP or WebSocket request, in bytes. A request is fully buffered before it is parsed.</summary>
-    public const int RequestBytes = 4 * 1024 * 1024;
+    public const int MaxRequestBytes = 4 * 1024 * 1024;
 
     /// <summary>The maximum number of calls in a batch. The calls run concurrently.</summary>
-    public const int BatchCalls = 256;
+    public const int MaxBatchCalls = 256;
 
     /// <summary>The maximum number of topics that one client can subscribe to.</summary>
-    public const int Subscriptions = 256;
+    public const int MaxSubscriptions = 256;
 
     /// <summary>
     /// The maximum number of concurrent calls per WebSocket, including calls whose responses have not been sent yet. Further requests are not read until a slot
     /// is free.
     /// </summary>
-    public const int ConcurrentCalls = 64;
+    public const int MaxConcurrentCalls = 64;
 
     /// <summary>
     /// The maximum number of outgoing messages queued for a slow client. When the queue is full, notifications are dropped and responses wait.
     /// </summary>
-    public const int QueuedMessages = 1024;
+    public const int MaxQueuedMessages = 1024;
 
     /// <summary>The maximum size of a message from a remote actor system, in bytes. Equal to the HTTP request limit.</summary>
-    public const int RemoteFrameBytes = 4 * 1024 * 1024;
+    public const int MaxRemoteFrameBytes = 4 * 1024 * 1024;
 }

@@ -7,7 +7,7 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>Sends notifications to the client that made a call. Not available for plain HTTP calls, where handlers receive null.</summary>
-internal interface INotifications
+internal interface INotificationSink
 {
     /// <summary>A token that is canceled when the client's connection closes.</summary>
     CancellationToken Closed { get; }
@@ -23,13 +23,13 @@ internal interface INotifications
 /// <summary>A method of the local API, with its request type, result type and handler.</summary>
 internal sealed class ApiMethod
 {
-    private readonly Func<object, INotifications?, CancellationToken, Task<byte[]>> _serve;
+    private readonly Func<object, INotificationSink?, CancellationToken, Task<byte[]>> _handler;
 
     private readonly Type _request;
 
-    private ApiMethod(Type request, Type result, Func<object, INotifications?, CancellationToken, Task<byte[]>> serve)
+    private ApiMethod(Type request, Type result, Func<object, INotificationSink?, CancellationToken, Task<byte[]>> handler)
     {
-        (_request, Result, _serve) = (request, result, serve);
+        (_request, Result, _handler) = (request, result, handler);
         Name = request.GetCustomAttribute<MethodAttribute>()?.Name ?? throw new ArgumentException($"{request.Name} has no [Method] attribute.");
     }
 
@@ -42,22 +42,22 @@ internal sealed class ApiMethod
     /// <summary>
     /// The description of the method's request record. It is loaded on first use, because loading it for all methods would slow down startup.
     /// </summary>
-    public ApiRecord Request => ApiRecord.Of(_request);
+    public ApiRecord Request => ApiRecord.For(_request);
 
     /// <summary>The method's result type.</summary>
     public Type Result { get; }
 
     /// <summary>Creates a method that returns a result and sends no notifications.</summary>
-    /// <param name="serve">Handles a request, or throws <see cref="JsonRpcException"/> to reject it.</param>
-    public static ApiMethod Of<TRequest, TResult>(Func<TRequest, CancellationToken, Task<TResult>> serve)
-        where TRequest : IRequest<TResult> => Of<TRequest, TResult>((request, _, cancellationToken) => serve(request, cancellationToken));
+    /// <param name="handler">Handles a request, or throws <see cref="JsonRpcException"/> to reject it.</param>
+    public static ApiMethod Create<TRequest, TResult>(Func<TRequest, CancellationToken, Task<TResult>> handler)
+        where TRequest : IRequest<TResult> => Create<TRequest, TResult>((request, _, cancellationToken) => handler(request, cancellationToken));
 
     /// <summary>Creates a method that can also send notifications to its caller.</summary>
-    /// <param name="serve">Handles a request, or throws <see cref="JsonRpcException"/> to reject it.</param>
-    public static ApiMethod Of<TRequest, TResult>(Func<TRequest, INotifications?, CancellationToken, Task<TResult>> serve)
+    /// <param name="handler">Handles a request, or throws <see cref="JsonRpcException"/> to reject it.</param>
+    public static ApiMethod Create<TRequest, TResult>(Func<TRequest, INotificationSink?, CancellationToken, Task<TResult>> handler)
         where TRequest : IRequest<TResult> =>
         new(typeof(TRequest), typeof(TResult), async (request, client, cancellationToken) =>
-            JsonSerializer.SerializeToUtf8Bytes(await serve((TRequest)request, client, cancellationToken), ApiJson.Options)
+            JsonSerializer.SerializeToUtf8Bytes(await handler((TRequest)request, client, cancellationToken), ApiJson.Options)
         );
 
     /// <summary>Handles a call and returns its result as UTF-8 JSON.</summary>
@@ -65,6 +65,6 @@ internal sealed class ApiMethod
     /// <param name="client">The client to notify, or null for a plain HTTP call.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="JsonRpcException">The call is rejected.</exception>
-    public Task<byte[]> CallAsync(JsonElement parameters, INotifications? client, CancellationToken cancellationToken) =>
-        _serve(RequestReader.Read(Request, parameters), client, cancellationToken);
+    public Task<byte[]> CallAsync(JsonElement parameters, INotificationSink? client, CancellationToken cancellationToken) =>
+        _handler(RequestReader.Read(Request, parameters), client, cancellationToken);
 }

@@ -45,16 +45,16 @@ internal static class ApiPage
         foreach (var method in methods.OrderBy(m => m.Name, StringComparer.Ordinal))
         {
             text.Append($"## {method.Name}\n\n{method.Request.Summary}\n\n");
-            AppendMembers(text, method.Request, isTaken: true);
-            text.Append($"Result: {Linked(method.Result)}\n\n");
+            AppendMembers(text, method.Request, isRequest: true);
+            text.Append($"Result: {FormatType(method.Result)}\n\n");
         }
 
         text.Append("## Records\n\n");
-        var taken = ApiSchemas.RecordsIn(methods.SelectMany(m => m.Request.Members).Select(m => m.Type));
-        foreach (var record in taken.Concat(ApiSchemas.RecordsIn(methods.Select(m => m.Result))).OrderBy(r => r.Name, StringComparer.Ordinal))
+        var requestRecords = ApiSchemas.CollectRecords(methods.SelectMany(m => m.Request.Members).Select(m => m.Type));
+        foreach (var record in requestRecords.Concat(ApiSchemas.CollectRecords(methods.Select(m => m.Result))).OrderBy(r => r.Name, StringComparer.Ordinal))
         {
             text.Append($"### {record.Name}\n\n{record.Summary}\n\n");
-            AppendMembers(text, record, taken.Contains(record));
+            AppendMembers(text, record, requestRecords.Contains(record));
         }
 
         text.Append(
@@ -70,32 +70,32 @@ internal static class ApiPage
         return text.ToString();
     }
 
-    private static void AppendMembers(StringBuilder text, ApiRecord record, bool isTaken)
+    private static void AppendMembers(StringBuilder text, ApiRecord record, bool isRequest)
     {
         if (record.Members.Count == 0)
         {
             return;
         }
 
-        text.Append(isTaken ? "| parameter | type | | |\n|---|---|---|---|\n" : "| member | type | |\n|---|---|---|\n");
+        text.Append(isRequest ? "| parameter | type | | |\n|---|---|---|---|\n" : "| member | type | |\n|---|---|---|\n");
         foreach (var member in record.Members)
         {
-            var type = member.Allowed is { } allowed
+            var type = member.AllowedValues is { } allowed
                 ? string.Join("\\|", allowed.Select(a => JsonSerializer.Serialize(a)))
-                : Linked(member.Type) + (member.IsObject ? " object" : "");
+                : FormatType(member.Type) + (member.IsObject ? " object" : "");
             text.Append(
-                $"| `{member.Name}` | {type}{(!isTaken && member.IsNullable ? "?" : "")} | "
-                    + $"{(isTaken ? (member.IsRequired ? "required | " : " | ") : "")}{Escape(member.Help)} |\n"
+                $"| `{member.Name}` | {type}{(!isRequest && member.IsNullable ? "?" : "")} | "
+                    + $"{(isRequest ? (member.IsRequired ? "required | " : " | ") : "")}{Escape(member.Help)} |\n"
             );
         }
 
         text.Append('\n');
     }
 
-    private static string Linked(Type type) =>
+    private static string FormatType(Type type) =>
         type switch
         {
-            _ when ApiRecord.Is(type) => $"[{type.Name}](#{type.Name.ToLowerInvariant()})",
+            _ when ApiRecord.IsRecordType(type) => $"[{type.Name}](#{type.Name.ToLowerInvariant()})",
             _ when type == typeof(string) => "string",
             _ when type == typeof(bool) => "boolean",
             _ when type == typeof(byte[]) => "base64",
@@ -103,10 +103,10 @@ internal static class ApiPage
             _ when type == typeof(double) => "number",
             _ when type == typeof(DateTimeOffset) => "time",
             _ when type == typeof(JsonElement) => "JSON",
-            { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(IReadOnlyList<>) => Linked(type.GetGenericArguments()[0]) + "[]",
+            { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(IReadOnlyList<>) => FormatType(type.GetGenericArguments()[0]) + "[]",
             { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>) =>
-                $"{{name: {Linked(type.GetGenericArguments()[1])}}}",
-            { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(Either<,>) => string.Join(" or ", type.GetGenericArguments().Select(Linked)),
+                $"{{name: {FormatType(type.GetGenericArguments()[1])}}}",
+            { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(Either<,>) => string.Join(" or ", type.GetGenericArguments().Select(FormatType)),
             _ => "integer",
         };
 

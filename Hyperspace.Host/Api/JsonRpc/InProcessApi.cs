@@ -9,7 +9,7 @@ namespace Hyperspace.Host.Api.JsonRpc;
 /// <summary>A local API client for code that runs in the peer's process. It uses the same methods and validation without a socket.</summary>
 internal sealed class InProcessApi(JsonRpcDispatcher dispatcher) : IHyperspaceApi
 {
-    private static readonly JsonSerializerOptions Requests = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+    private static readonly JsonSerializerOptions RequestJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
     private readonly Dictionary<Type, ApiMethod> _methods = dispatcher.Methods.ToDictionary(m => m.Request.Type);
 
@@ -19,7 +19,7 @@ internal sealed class InProcessApi(JsonRpcDispatcher dispatcher) : IHyperspaceAp
         var type = request.GetType();
         try
         {
-            var result = await _methods[type].CallAsync(JsonSerializer.SerializeToElement(request, type, Requests), null, cancellationToken);
+            var result = await _methods[type].CallAsync(JsonSerializer.SerializeToElement(request, type, RequestJsonOptions), null, cancellationToken);
             return JsonSerializer.Deserialize<TResult>(result, ApiJson.Options)!;
         }
         catch (JsonRpcException e)

@@ -18,7 +18,7 @@ namespace Hyperspace.Host.Api.JsonRpc;
 internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, ILogger<JsonRpcDispatcher> logger)
 {
     private const int MaxDepth = 64;
-    private const int MaxNameShown = 128;
+    private const int MaxEchoedNameLength = 128;
     private static readonly JsonDocumentOptions ReadOptions = new() { MaxDepth = MaxDepth, AllowDuplicateProperties = false };
 
     private readonly Dictionary<string, ApiMethod> _methods = methods.ToDictionary(m => m.Name, StringComparer.Ordinal);
@@ -26,7 +26,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     public IReadOnlyCollection<ApiMethod> Methods => _methods.Values;
 
     /// <summary>Handles a request and returns the response as one line of UTF-8 JSON, or null if the request contains only notifications.</summary>
-    public async Task<byte[]?> DispatchAsync(ReadOnlyMemory<byte> utf8, INotifications? client, CancellationToken cancellationToken)
+    public async Task<byte[]?> DispatchAsync(ReadOnlyMemory<byte> utf8, INotificationSink? client, CancellationToken cancellationToken)
     {
         JsonDocument document;
         try
@@ -54,9 +54,9 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             }
 
             var count = root.GetArrayLength();
-            if (count is 0 or > ApiLimits.BatchCalls)
+            if (count is 0 or > ApiLimits.MaxBatchCalls)
             {
-                return ErrorReply(null, new JsonRpcException(JsonRpcException.InvalidRequest, $"A batch must contain 1 to {ApiLimits.BatchCalls} calls, but this batch contains {count}."));
+                return ErrorReply(null, new JsonRpcException(JsonRpcException.InvalidRequest, $"A batch must contain 1 to {ApiLimits.MaxBatchCalls} calls, but this batch contains {count}."));
             }
 
             var replies = await Task.WhenAll(root.EnumerateArray().Select(call => CallAsync(call, client, cancellationToken)).ToList());
@@ -81,20 +81,20 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
 
     private static byte[] Reply(ReadOnlySpan<byte> member, byte[] json, JsonElement? id)
     {
-        var named = id is { } given ? JsonMarshal.GetRawUtf8Value(given) : "null"u8;
-        return [.. "{\"jsonrpc\":\"2.0\",\""u8, .. member, .. "\":"u8, .. json, .. ",\"id\":"u8, .. named, .. "}"u8];
+        var idJson = id is { } given ? JsonMarshal.GetRawUtf8Value(given) : "null"u8;
+        return [.. "{\"jsonrpc\":\"2.0\",\""u8, .. member, .. "\":"u8, .. json, .. ",\"id\":"u8, .. idJson, .. "}"u8];
     }
 
-    private async Task<byte[]?> CallAsync(JsonElement call, INotifications? client, CancellationToken cancellationToken)
+    private async Task<byte[]?> CallAsync(JsonElement call, INotificationSink? client, CancellationToken cancellationToken)
     {
         var isNotification = call.ValueKind == JsonValueKind.Object && !call.TryGetProperty("id", out _);
         JsonElement? id = null;
         try
         {
-            id = IdOf(call);
-            var (method, parameters) = Read(call);
-            Name(TraceActivity.Current, method.Name);
-            using var trace = Continue(parameters, method.Name);
+            id = ReadId(call);
+            var (method, parameters) = ParseCall(call);
+            SetSpanName(TraceActivity.Current, method.Name);
+            using var trace = ContinueTrace(parameters, method.Name);
             var result = await method.CallAsync(parameters, client, cancellationToken);
             return isNotification ? null : Reply("result"u8, result, id);
         }
@@ -109,7 +109,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
         catch (Exception e)
         {
             // Last-resort handler. Log the full exception, but return no internal details to the client.
-            LogDefect(e);
+            LogUnhandledException(e);
             return isNotification
                 ? null
                 : ErrorReply(id, new JsonRpcException(JsonRpcException.InternalError, "Internal error. See the peer's log for details.", ErrorCodes.Internal));
@@ -117,7 +117,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     }
 
     /// <summary>Names the request's span after the JSON-RPC method, because all calls share the same URL.</summary>
-    private static void Name(TraceActivity? request, string method)
+    private static void SetSpanName(TraceActivity? request, string method)
     {
         if (request is { IsAllDataRequested: true, Source.Name: RequestTraces.Name })
         {
@@ -130,15 +130,15 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     /// Continues the trace in a call's <c>_meta</c>, following the MCP convention. A WebSocket can stay open for days and carry many traces, so the
     /// <c>traceparent</c> of its HTTP request does not apply to individual calls.
     /// </summary>
-    private static TraceActivity? Continue(JsonElement parameters, string method)
+    private static TraceActivity? ContinueTrace(JsonElement parameters, string method)
     {
-        var trace = parameters.Member(RequestReader.Meta) is { ValueKind: JsonValueKind.Object } meta
-            ? TraceContext.Continue(meta.Text(TraceContext.Field), method)
+        var trace = parameters.FindMember(RequestReader.Meta) is { ValueKind: JsonValueKind.Object } meta
+            ? TraceContext.Continue(meta.FindString(TraceContext.Field), method)
             : null;
         return trace?.SetTag("rpc.system.name", "jsonrpc").SetTag("rpc.method", method);
     }
 
-    private static JsonElement? IdOf(JsonElement call)
+    private static JsonElement? ReadId(JsonElement call)
     {
         if (call.ValueKind != JsonValueKind.Object || !call.TryGetProperty("id", out var id))
         {
@@ -150,7 +150,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             : throw new JsonRpcException(JsonRpcException.InvalidRequest, "'id' must be a string or a number.");
     }
 
-    private (ApiMethod Method, JsonElement Parameters) Read(JsonElement call)
+    private (ApiMethod Method, JsonElement Parameters) ParseCall(JsonElement call)
     {
         if (
             call.ValueKind != JsonValueKind.Object
@@ -169,11 +169,11 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
         {
             throw new JsonRpcException(
                 JsonRpcException.MethodNotFound,
-                $"Unknown method '{(text.Length <= MaxNameShown ? text : "…")}'. Call rpc.discover to list the methods."
+                $"Unknown method '{(text.Length <= MaxEchoedNameLength ? text : "…")}'. Call rpc.discover to list the methods."
             );
         }
 
-        if (!call.TryGetProperty("params", out var parameters) && call.EnumerateObject().Select(p => p.Name).FirstOrDefault(IsMeantAsParams) is { } misspelled)
+        if (!call.TryGetProperty("params", out var parameters) && call.EnumerateObject().Select(p => p.Name).FirstOrDefault(IsMisspelledParams) is { } misspelled)
         {
             throw new JsonRpcException(JsonRpcException.InvalidRequest, NameSuggestions.Validate([misspelled], ["params"], "member")!);
         }
@@ -186,8 +186,8 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     }
 
     // JSON-RPC allows extra members, but ignoring a misspelled "params" would call the method without parameters.
-    private static bool IsMeantAsParams(string member) => member is not ("jsonrpc" or "method" or "id") && NameSuggestions.FindClosest(member, ["params"]) is not null;
+    private static bool IsMisspelledParams(string member) => member is not ("jsonrpc" or "method" or "id") && NameSuggestions.FindClosest(member, ["params"]) is not null;
 
     [LoggerMessage(EventId = 4001, Level = LogLevel.Error, Message = "Unhandled exception in a local API method.")]
-    private partial void LogDefect(Exception exception);
+    private partial void LogUnhandledException(Exception exception);
 }

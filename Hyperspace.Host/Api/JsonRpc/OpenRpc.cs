@@ -28,10 +28,10 @@ internal static class OpenRpc
             .Where(t => t.IsDefined(typeof(NotificationAttribute)))
             .OrderBy(t => t.Name, StringComparer.Ordinal)
             .ToList();
-        var taken = ApiSchemas.RecordsIn(methods.SelectMany(m => m.Request.Members).Select(m => m.Type));
+        var requestRecords = ApiSchemas.CollectRecords(methods.SelectMany(m => m.Request.Members).Select(m => m.Type));
 
         // A record that appears in both requests and results uses its request schema.
-        var given = ApiSchemas.RecordsIn(methods.Select(m => m.Result).Concat(notifications)).Where(r => taken.All(t => t.Name != r.Name));
+        var resultRecords = ApiSchemas.CollectRecords(methods.Select(m => m.Result).Concat(notifications)).Where(r => requestRecords.All(t => t.Name != r.Name));
         return new JsonObject
         {
             ["openrpc"] = "1.3.2",
@@ -39,17 +39,17 @@ internal static class OpenRpc
             ["methods"] = new JsonArray([.. methods.Select(Describe)]),
             ["x-notifications"] = new JsonArray([
                 .. notifications.Select(t =>
-                    (JsonNode)new JsonObject { ["name"] = t.GetCustomAttribute<NotificationAttribute>()!.Name, ["params"] = ApiSchemas.Of(t) }
+                    (JsonNode)new JsonObject { ["name"] = t.GetCustomAttribute<NotificationAttribute>()!.Name, ["params"] = ApiSchemas.CreateSchema(t) }
                 ),
             ]),
             ["x-errors"] = new JsonObject(JsonRpcException.Table.Select(error => KeyValuePair.Create(error.Code, (JsonNode?)error.Number))),
             ["components"] = new JsonObject
             {
                 ["schemas"] = new JsonObject(
-                    taken
+                    requestRecords
                         .Select(r => (Record: r, IsTaken: true))
-                        .Concat(given.Select(r => (Record: r, IsTaken: false)))
-                        .Select(r => KeyValuePair.Create(r.Record.Name, (JsonNode?)ApiSchemas.Of(r.Record, r.IsTaken)))
+                        .Concat(resultRecords.Select(r => (Record: r, IsTaken: false)))
+                        .Select(r => KeyValuePair.Create(r.Record.Name, (JsonNode?)ApiSchemas.CreateSchema(r.Record, r.IsTaken)))
                 ),
             },
         };
@@ -70,11 +70,11 @@ internal static class OpenRpc
                             ["name"] = p.Name,
                             ["description"] = p.Description,
                             ["required"] = p.IsRequired,
-                            ["schema"] = ApiSchemas.Of(p, isTaken: true),
+                            ["schema"] = ApiSchemas.CreateSchema(p, isRequest: true),
                         }
                 ),
             ]),
-            ["result"] = new JsonObject { ["name"] = "result", ["schema"] = ApiSchemas.Of(method.Result) },
+            ["result"] = new JsonObject { ["name"] = "result", ["schema"] = ApiSchemas.CreateSchema(method.Result) },
         };
         if (method.IsRepeatable)
         {

@@ -22,13 +22,13 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry)
         }
         catch (AskTimeoutException)
         {
-            throw JsonRpcException.Refused(new Refusal(ErrorCodes.Timeout, "The request timed out inside the peer. Try again, or check the peer's log."));
+            throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.Timeout, "The request timed out inside the peer. Try again, or check the peer's log."));
         }
 
         return reply switch
         {
             TReply expected => expected,
-            Refusal refusal => throw JsonRpcException.Refused(refusal),
+            Refusal refusal => throw JsonRpcException.FromRefusal(refusal),
             _ => throw new InvalidOperationException(
                 $"{typeof(TKey).Name} replied to {message.GetType().Name} with {reply.GetType().Name} instead of {typeof(TReply).Name}."
             ),

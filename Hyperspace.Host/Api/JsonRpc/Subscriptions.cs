@@ -23,7 +23,7 @@ internal sealed class Subscriptions
     /// <summary>Subscribes to a topic unless the client is already subscribed. Completes when the subscription is active.</summary>
     /// <param name="topic">The topic.</param>
     /// <param name="subscribe">Creates the subscription. Disposing the result unsubscribes.</param>
-    /// <exception cref="JsonRpcException">RATE_LIMITED: the client is already subscribed to <see cref="ApiLimits.Subscriptions"/> topics.</exception>
+    /// <exception cref="JsonRpcException">RATE_LIMITED: the client is already subscribed to <see cref="ApiLimits.MaxSubscriptions"/> topics.</exception>
     public async Task AddAsync(string topic, Func<Task<IDisposable>> subscribe)
     {
         Task<IDisposable>? subscription;
@@ -31,12 +31,12 @@ internal sealed class Subscriptions
         {
             if (!_byTopic.TryGetValue(topic, out subscription))
             {
-                if (_byTopic.Count >= ApiLimits.Subscriptions)
+                if (_byTopic.Count >= ApiLimits.MaxSubscriptions)
                 {
-                    throw JsonRpcException.Refused(
+                    throw JsonRpcException.FromRefusal(
                         new Refusal(
                             ErrorCodes.RateLimited,
-                            $"This connection has reached the maximum of {ApiLimits.Subscriptions} subscriptions. "
+                            $"This connection has reached the maximum of {ApiLimits.MaxSubscriptions} subscriptions. "
                                 + $"Unsubscribe from a topic or open another connection."
                         )
                     );

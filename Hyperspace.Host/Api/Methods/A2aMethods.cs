@@ -15,7 +15,7 @@ internal static class A2aMethods
 
     public static IEnumerable<ApiMethod> All(PeerActors actors) =>
         [
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.BridgeAnnounceA2AAgent request, CancellationToken ct) =>
                 {
                     var announce = new ToolCommands.AnnounceAgent(
@@ -31,12 +31,12 @@ internal static class A2aMethods
                     return new Dto.AnnouncedAgent(announced.ToolId, announced.Note);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.BridgeAgentCard request, CancellationToken ct) =>
                 {
                     var get = new ToolCommands.GetAgentCard(new ToolId(request.ToolId));
                     var found = await actors.AskAsync<ActorKeys.Tools, AgentCardFound>(get, cancellationToken: ct);
-                    return new Dto.AgentCard(found.ToolId.Value, found.PeerId, ApiResults.Stored(found.Card.Json)!.Value, found.Card.Sha256);
+                    return new Dto.AgentCard(found.ToolId.Value, found.PeerId, ApiResults.ToJsonElement(found.Card.Json)!.Value, found.Card.Sha256);
                 }
             ),
         ];

@@ -16,10 +16,10 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class ActivityActor : HandlerActor, IWithTimers
 {
     /// <summary>The minimum interval between notifications.</summary>
-    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
+    public static readonly TimeSpan NotifyInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly Queue<Dto.PeerEvent> _events = new(DashboardLimits.Events);
-    private readonly Dictionary<INotifications, (long Events, long Calls)> _seen = [];
+    private readonly Queue<Dto.PeerEvent> _events = new(DashboardLimits.MaxEvents);
+    private readonly Dictionary<INotificationSink, (long Events, long Calls)> _watchers = [];
     private readonly HashSet<string> _peers = new(StringComparer.Ordinal);
     private readonly TimeProvider _time;
     private readonly string _self;
@@ -40,20 +40,20 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
                     Amount = served.Earned.ToDecimal(),
                     Currency = served.Earned.Currency.Code,
                     Ok = served.Ok,
-                    DurationMs = ApiResults.Milliseconds(served.Duration),
+                    DurationMs = ApiResults.ToMilliseconds(served.Duration),
                     Error = served.Error,
                 }
             )
         );
         Receive<SessionStepDone>(done =>
-            Add("call", done.Step.Name, ProviderOf(done.Step.Name), e =>
+            Add("call", done.Step.Name, GetRemoteProvider(done.Step.Name), e =>
                 e with
                 {
                     SessionId = done.SessionId.Value,
                     Amount = done.Step.Cost.ToDecimal(),
                     Currency = done.Step.Cost.Currency.Code,
                     Ok = done.Step.Ok,
-                    DurationMs = ApiResults.Milliseconds(done.Step.Duration),
+                    DurationMs = ApiResults.ToMilliseconds(done.Step.Duration),
                     Error = done.Step.Error,
                 }
             )
@@ -63,28 +63,28 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
             // Catch up on changes that were missed while the connections actor restarted.
             foreach (var gone in _peers.Except(all.Peers.Select(p => p.PeerId)).ToList())
             {
-                Down(gone);
+                OnPeerDown(gone);
             }
 
             foreach (var peer in all.Peers)
             {
-                Up(peer.PeerId);
+                OnPeerUp(peer.PeerId);
             }
         });
-        Receive<PeerUp>(up => Up(up.Peer.PeerId));
-        Receive<PeerDown>(down => Down(down.PeerId));
+        Receive<PeerUp>(up => OnPeerUp(up.Peer.PeerId));
+        Receive<PeerDown>(down => OnPeerDown(down.PeerId));
         Receive<PeerChanged>(_ => { });
         Receive<Watch>(watch =>
         {
             if (watch.Client is { } client)
             {
-                _seen[client] = (_total, _calls);
+                _watchers[client] = (_total, _calls);
             }
 
             Sender.Tell(new Dto.PeerEvents([.. _events], 0));
         });
-        Receive<Unwatch>(unwatch => _seen.Remove(unwatch.Client));
-        Receive<Due>(_ => Tell());
+        Receive<Unwatch>(unwatch => _watchers.Remove(unwatch.Client));
+        Receive<NotifyTick>(_ => NotifyWatchers());
         connections.Tell(new ConnectionCommands.Subscribe());
     }
 
@@ -97,12 +97,12 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
     }
 
     /// <summary>Returns the provider's peer id from a tool id, or null if the provider is this peer or the name is not a tool id.</summary>
-    private string? ProviderOf(string name) =>
+    private string? GetRemoteProvider(string name) =>
         name.IndexOf('/', StringComparison.Ordinal) is var end and > 0 && PeerId.TryParse(name[..end], out var peer) && peer.ToString() is var id && id != _self
             ? id
             : null;
 
-    private void Up(string peerId)
+    private void OnPeerUp(string peerId)
     {
         if (_peers.Add(peerId))
         {
@@ -110,7 +110,7 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
         }
     }
 
-    private void Down(string peerId)
+    private void OnPeerDown(string peerId)
     {
         if (_peers.Remove(peerId))
         {
@@ -120,52 +120,52 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
 
     private void Add(string kind, string name, string? peerId, Func<Dto.PeerEvent, Dto.PeerEvent>? with = null)
     {
-        var happened = new Dto.PeerEvent(++_total, _time.GetUtcNow(), kind, name, peerId, null, 0, null, true, null, null);
-        if (_events.Count == DashboardLimits.Events)
+        var evt = new Dto.PeerEvent(++_total, _time.GetUtcNow(), kind, name, peerId, null, 0, null, true, null, null);
+        if (_events.Count == DashboardLimits.MaxEvents)
         {
             _events.Dequeue();
         }
 
-        _events.Enqueue(with?.Invoke(happened) ?? happened);
-        _calls += IsCall(happened) ? 1 : 0;
-        if (_seen.Count > 0 && !Timers.IsTimerActive(nameof(Due)))
+        _events.Enqueue(with?.Invoke(evt) ?? evt);
+        _calls += IsCall(evt) ? 1 : 0;
+        if (_watchers.Count > 0 && !Timers.IsTimerActive(nameof(NotifyTick)))
         {
-            Timers.StartSingleTimer(nameof(Due), Due.Instance, Pause);
+            Timers.StartSingleTimer(nameof(NotifyTick), NotifyTick.Instance, NotifyInterval);
         }
     }
 
-    private void Tell()
+    private void NotifyWatchers()
     {
-        foreach (var (client, seen) in _seen.ToList())
+        foreach (var (client, seen) in _watchers.ToList())
         {
-            var news = _events.Where(e => e.Number > seen.Events).ToList();
+            var newEvents = _events.Where(e => e.Number > seen.Events).ToList();
             if (client.Closed.IsCancellationRequested)
             {
-                _seen.Remove(client);
+                _watchers.Remove(client);
             }
-            else if (news.Count > 0 && client.TryNotify(new Dto.PeerEvents(news, _calls - seen.Calls - news.Count(IsCall))))
+            else if (newEvents.Count > 0 && client.TryNotify(new Dto.PeerEvents(newEvents, _calls - seen.Calls - newEvents.Count(IsCall))))
             {
-                _seen[client] = (_total, _calls);
+                _watchers[client] = (_total, _calls);
             }
         }
 
-        if (_seen.Values.Any(seen => seen.Events < _total))
+        if (_watchers.Values.Any(seen => seen.Events < _total))
         {
-            Timers.StartSingleTimer(nameof(Due), Due.Instance, Pause);
+            Timers.StartSingleTimer(nameof(NotifyTick), NotifyTick.Instance, NotifyInterval);
         }
     }
 
-    private static bool IsCall(Dto.PeerEvent happened) => happened.Kind is "sale" or "call";
+    private static bool IsCall(Dto.PeerEvent evt) => evt.Kind is "sale" or "call";
 
     /// <summary>Requests the latest events and optionally subscribes a client to later events.</summary>
     /// <param name="Client">The client to notify, or null to get the latest events without subscribing.</param>
-    public sealed record Watch(INotifications? Client);
+    public sealed record Watch(INotificationSink? Client);
 
     /// <summary>Unsubscribes a client from events.</summary>
-    public sealed record Unwatch(INotifications Client);
+    public sealed record Unwatch(INotificationSink Client);
 
-    private sealed record Due
+    private sealed record NotifyTick
     {
-        public static readonly Due Instance = new();
+        public static readonly NotifyTick Instance = new();
     }
 }

@@ -10,7 +10,7 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class ActivityMethods(PeerActors actors, ActorSystem system, PeerId self, TimeProvider time)
 {
     // The leading space prevents a collision with a gossip.subscribe topic.
-    private const string Subscription = " node.watch";
+    private const string SubscriptionKey = " node.watch";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
     private readonly Lazy<Task<IActorRef>> _activity = new(async () =>
@@ -23,21 +23,21 @@ internal sealed class ActivityMethods(PeerActors actors, ActorSystem system, Pee
     {
         // Start recording now, so that the first watcher also sees earlier events.
         _ = _activity.Value;
-        return [ApiMethod.Of((Dto.NodeWatch _, INotifications? client, CancellationToken ct) => WatchAsync(client, ct))];
+        return [ApiMethod.Create((Dto.NodeWatch _, INotificationSink? client, CancellationToken ct) => WatchAsync(client, ct))];
     }
 
-    private async Task<Dto.PeerEvents> WatchAsync(INotifications? client, CancellationToken cancellationToken)
+    private async Task<Dto.PeerEvents> WatchAsync(INotificationSink? client, CancellationToken cancellationToken)
     {
         var activity = await _activity.Value;
         if (client is not null)
         {
-            await client.Subscriptions.AddAsync(Subscription, () => Task.FromResult<IDisposable>(new Watching(activity, client)));
+            await client.Subscriptions.AddAsync(SubscriptionKey, () => Task.FromResult<IDisposable>(new WatchSubscription(activity, client)));
         }
 
         return await activity.Ask<Dto.PeerEvents>(new ActivityActor.Watch(client), Timeout, cancellationToken);
     }
 
-    private sealed class Watching(IActorRef activity, INotifications client) : IDisposable
+    private sealed class WatchSubscription(IActorRef activity, INotificationSink client) : IDisposable
     {
         public void Dispose() => activity.Tell(new ActivityActor.Unwatch(client));
     }

@@ -39,7 +39,7 @@ internal static class ApiMethods
             .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),
         ];
         var description = new Lazy<JsonElement>(() => JsonSerializer.SerializeToElement(OpenRpc.Describe(methods)));
-        methods.Add(ApiMethod.Of((Dto.RpcDiscover _, CancellationToken _) => Task.FromResult(description.Value)));
+        methods.Add(ApiMethod.Create((Dto.RpcDiscover _, CancellationToken _) => Task.FromResult(description.Value)));
         return methods;
     }
 }

@@ -15,13 +15,13 @@ namespace Hyperspace.Host.Api.Methods;
 internal static class ApiResults
 {
     private const int ScoreDecimals = 4;
-    private static readonly SearchValues<char> InNumbers = SearchValues.Create("0123456789+-.eE");
+    private static readonly SearchValues<char> NumberCharacters = SearchValues.Create("0123456789+-.eE");
 
     /// <summary>Converts each item and returns the results as a list.</summary>
-    public static IReadOnlyList<TResult> Each<T, TResult>(IEnumerable<T> items, Func<T, TResult> of) => [.. items.Select(of)];
+    public static IReadOnlyList<TResult> MapAll<T, TResult>(IEnumerable<T> items, Func<T, TResult> selector) => [.. items.Select(selector)];
 
     /// <summary>Parses stored text as JSON if it is valid JSON, and otherwise returns it as a JSON string.</summary>
-    public static JsonElement? Stored(string? text)
+    public static JsonElement? ToJsonElement(string? text)
     {
         if (text is null)
         {
@@ -50,71 +50,71 @@ internal static class ApiResults
         : json.ValueKind == JsonValueKind.String ? json.GetString()
         : json.GetRawText();
 
-    public static double Milliseconds(TimeSpan duration) => Math.Round(duration.TotalMilliseconds, 3);
+    public static double ToMilliseconds(TimeSpan duration) => Math.Round(duration.TotalMilliseconds, 3);
 
-    public static double Score(double score) => Math.Round(score, ScoreDecimals);
+    public static double RoundScore(double score) => Math.Round(score, ScoreDecimals);
 
-    public static Dto.Session Of(SessionView session) =>
+    public static Dto.Session From(SessionView session) =>
         new(
             session.Id.Value,
             session.AgentId,
             session.Status == SessionStatus.Active ? "active" : "ended",
-            Of(session.Budget),
+            From(session.Budget),
             session.StartedAt,
             session.EndedAt,
-            Stored(session.Context),
-            Stored(session.Result),
-            Each(session.Trace, Of)
+            ToJsonElement(session.Context),
+            ToJsonElement(session.Result),
+            MapAll(session.Trace, From)
         );
 
-    public static Dto.Tool Of(DiscoveredTool tool) =>
+    public static Dto.Tool From(DiscoveredTool tool) =>
         new(
             tool.Id.Value,
             tool.Definition.Name,
             tool.Definition.Description,
             tool.Definition.Capabilities,
-            Stored(tool.Definition.InputSchema),
+            ToJsonElement(tool.Definition.InputSchema),
             tool.Definition.Price.ToDecimal(),
             tool.Definition.PerTokens,
             tool.Definition.Price.Currency.Code,
             tool.PeerId,
             tool.Reputation,
-            Score(tool.Score),
+            RoundScore(tool.Score),
             tool.Tier
         );
 
     /// <summary>Converts the result of a tool call to its API record.</summary>
     /// <param name="result">The result.</param>
     /// <param name="parameters">The call's parameters as JSON text.</param>
-    public static Dto.ToolResult Of(InvocationResult result, string parameters) =>
+    public static Dto.ToolResult From(InvocationResult result, string parameters) =>
         new(
             result.Ok,
             result.Content,
-            Stored(result.Structured),
-            Each(result.Blocks, block => JsonSerializer.SerializeToElement(ContentBlocks.ToJson(block))),
+            ToJsonElement(result.Structured),
+            MapAll(result.Blocks, block => JsonSerializer.SerializeToElement(ContentBlocks.ToJson(block))),
             result.TruncationNote is not null,
             result.TruncationNote,
             result.Error,
-            Milliseconds(result.Duration),
+            ToMilliseconds(result.Duration),
             result.Cost.ToDecimal(),
             result.Refunded.ToDecimal(),
-            Of(result.Receipt),
-            ResultScore.Of(result.Ok, result.Content, result.Structured, parameters),
-            result.Session is { Trace: [var step] } ? Of(step) : null,
-            result.Session is { } session ? Of(session.Budget) : null
+            From(result.Receipt),
+            ResultScore.Compute(result.Ok, result.Content, result.Structured, parameters),
+            result.Session is { Trace: [var step] } ? From(step) : null,
+            result.Session is { } session ? From(session.Budget) : null
         );
 
-    public static Dto.Receipt? Of(PaymentReceipt? receipt) =>
+    public static Dto.Receipt? From(PaymentReceipt? receipt) =>
         receipt is null ? null : new(receipt.ChannelId.Value, receipt.RequestId, receipt.Accepted.ToDecimal(), receipt.Spent.ToDecimal());
 
     /// <summary>Converts a run to its API record. A run that was never recorded has no id.</summary>
-    public static Dto.Run Of(TrajectoryView run) =>
+    public static Dto.Run From(TrajectoryView run) =>
         new(
             run.TaskType,
-            Each(run.Steps, Of),
+            MapAll(run.Steps, From),
             run.Reward,
-            Stored(run.Input),
-            Stored(run.Output),
+            ToJsonElement(run.Input),
+            ToJsonElement(run.Output),
             run.PeerId,
             run.RecordedAt,
             run.Repairs,
@@ -124,10 +124,10 @@ internal static class ApiResults
             run.TrajectoryId.Length == 0 ? null : run.TrajectoryId
         );
 
-    public static Dto.Bullet Of(BulletView bullet) =>
-        new(bullet.Id, bullet.Section, bullet.Text, bullet.Helpful, bullet.Harmful, Score(bullet.Score), bullet.Sources, bullet.Authors, bullet.LearntAt);
+    public static Dto.Bullet From(BulletView bullet) =>
+        new(bullet.Id, bullet.Section, bullet.Text, bullet.Helpful, bullet.Harmful, RoundScore(bullet.Score), bullet.Sources, bullet.Authors, bullet.LearntAt);
 
-    public static Dto.Channel Of(PayerChannelView channel) =>
+    public static Dto.Channel From(PayerChannelView channel) =>
         new(
             "payer",
             channel.ChannelId?.Value,
@@ -136,7 +136,7 @@ internal static class ApiResults
             channel.Accepted.ToDecimal(),
             channel.Deposit.Currency.Code,
             channel.Vouchers,
-            NameOf(channel.Phase),
+            FormatEnum(channel.Phase),
             channel.OnChain,
             channel.ChainId,
             channel.CallRefunds.ToDecimal(),
@@ -150,7 +150,7 @@ internal static class ApiResults
             ToppingUpTo = channel.ToppingUpTo?.ToDecimal(),
         };
 
-    public static Dto.Channel Of(PayeeChannelView channel) =>
+    public static Dto.Channel From(PayeeChannelView channel) =>
         new(
             "payee",
             channel.ChannelId.Value,
@@ -159,7 +159,7 @@ internal static class ApiResults
             channel.Accepted.ToDecimal(),
             channel.Deposit.Currency.Code,
             channel.Vouchers,
-            NameOf(channel.Phase),
+            FormatEnum(channel.Phase),
             channel.OnChain,
             channel.ChainId,
             channel.CallRefunds.ToDecimal(),
@@ -172,7 +172,7 @@ internal static class ApiResults
         };
 
     /// <summary>Returns the API name of an enum value, which is its single-word name in lowercase.</summary>
-    public static string NameOf<T>(T value)
+    public static string FormatEnum<T>(T value)
         where T : struct, Enum => value.ToString().ToLowerInvariant();
 
     /// <summary>Converts a validated request amount to an amount in the given currency.</summary>
@@ -181,7 +181,7 @@ internal static class ApiResults
     /// <summary>Converts a validated request amount to an amount in the currency with the given code.</summary>
     public static Amount ToAmount(this decimal value, string currency) => value.ToAmount(Currency.Parse(currency));
 
-    public static Dto.Budget Of(BudgetView budget) =>
+    public static Dto.Budget From(BudgetView budget) =>
         new(budget.Max.ToDecimal(), budget.Spent.ToDecimal(), budget.Reserved.ToDecimal(), budget.Remaining.ToDecimal(), budget.Max.Currency.Code);
 
     /// <summary>
@@ -191,33 +191,33 @@ internal static class ApiResults
         text.Trim() switch
         {
             ['{', .., '}'] or ['[', .., ']'] or ['"', .., '"'] or "true" or "false" or "null" => true,
-            ['-' or (>= '0' and <= '9'), ..] number => !number.ContainsAnyExcept(InNumbers),
+            ['-' or (>= '0' and <= '9'), ..] number => !number.ContainsAnyExcept(NumberCharacters),
             _ => false,
         };
 
-    private static Dto.TraceStep Of(TraceStep step) =>
+    private static Dto.TraceStep From(TraceStep step) =>
         new(
             step.Index,
             step.Kind,
             step.Name,
             step.StartedAt,
-            Milliseconds(step.Duration),
+            ToMilliseconds(step.Duration),
             step.Cost.ToDecimal(),
             step.Ok,
             step.Error,
-            Stored(step.Input),
-            Stored(step.Output)
+            ToJsonElement(step.Input),
+            ToJsonElement(step.Output)
         );
 
-    private static Dto.KnownStep Of(TrajectoryStepView step) =>
+    private static Dto.KnownStep From(TrajectoryStepView step) =>
         new(
             step.Kind,
             step.Name,
             step.Thought,
-            Stored(step.Input),
-            Stored(step.Output),
+            ToJsonElement(step.Input),
+            ToJsonElement(step.Output),
             step.Cost.ToDecimal(),
-            Milliseconds(step.Duration),
+            ToMilliseconds(step.Duration),
             step.Ok,
             step.Error
         );

@@ -17,7 +17,7 @@ internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int
     private const double MinScore = 0.3;
 
     // Notes get at most a quarter of the budget. Unused tokens remain available for the playbook and exemplars.
-    private const int Share = 4;
+    private const int BudgetDivisor = 4;
 
     private static readonly ContextNotes None = new([], 0);
 
@@ -36,9 +36,9 @@ internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int
         foreach (var note in found.Notes.Where(note => note.Score >= MinScore && note.ReplacedBy is null))
         {
             var size = TokenCounter.Count(note.Content);
-            if (request.TokenBudget is not { } budget || tokens + size <= budget / Share)
+            if (request.TokenBudget is not { } budget || tokens + size <= budget / BudgetDivisor)
             {
-                notes.Add(MemoryMethods.Recalled(note));
+                notes.Add(MemoryMethods.ToRecalledMemory(note));
                 tokens += size;
             }
         }

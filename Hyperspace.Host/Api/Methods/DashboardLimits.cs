@@ -7,11 +7,11 @@ internal static class DashboardLimits
     public static readonly TimeSpan CodeLifetime = TimeSpan.FromMinutes(2);
 
     /// <summary>The maximum number of unused login links. The oldest link is evicted first.</summary>
-    public const int Codes = 16;
+    public const int MaxCodes = 16;
 
     /// <summary>The time after which a browser's dashboard session expires.</summary>
     public static readonly TimeSpan SessionLifetime = TimeSpan.FromHours(12);
 
     /// <summary>The maximum number of recent events that a peer retains, which is also the maximum per node.watch notification.</summary>
-    public const int Events = 100;
+    public const int MaxEvents = 100;
 }

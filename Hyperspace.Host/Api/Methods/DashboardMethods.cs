@@ -12,15 +12,15 @@ internal static class DashboardMethods
 {
     public static IEnumerable<ApiMethod> All(IServiceProvider services)
     {
-        var (access, server) = (services.GetRequiredService<DashboardAccess>(), services.GetRequiredService<IServer>());
+        var (access, server) = (services.GetRequiredService<DashboardAuthenticator>(), services.GetRequiredService<IServer>());
         return
         [
-            ApiMethod.Of(
+            ApiMethod.Create(
                 (Dto.DashboardLink _, CancellationToken _) =>
                 {
-                    var (code, end) = access.NewCode();
+                    var (code, expiresAt) = access.CreateCode();
                     var address = server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.First();
-                    return Task.FromResult(new Dto.DashboardAddress($"{address}/#code={code}", end));
+                    return Task.FromResult(new Dto.DashboardAddress($"{address}/#code={code}", expiresAt));
                 }
             ),
         ];

@@ -11,12 +11,12 @@ namespace Hyperspace.Host.Api.Methods;
 internal static class FetchMethods
 {
     // A fetch sends its request up to six times and calls Stripe twice, with session and journal operations in between.
-    private const int MostRequests = 8;
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(60);
+    private const int MaxRequests = 8;
+    private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(60);
 
     public static IEnumerable<ApiMethod> All(PeerActors actors) =>
         [
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MicropaymentsFetch request, CancellationToken ct) =>
                 {
                     var fetch = new FetchCommands.Fetch(
@@ -26,19 +26,19 @@ internal static class FetchMethods
                         request.Headers ?? new Dictionary<string, string>(),
                         request.Body.ToText(),
                         request.MaxPrice.ToAmount(request.Currency),
-                        request.IdempotencyKey ?? NewKey(),
+                        request.IdempotencyKey ?? CreateIdempotencyKey(),
                         TimeSpan.FromMilliseconds(request.TimeoutMs)
                     );
                     return await FetchAsync(actors, fetch, ct);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.BridgeSettleMpp request, CancellationToken ct) =>
                 {
                     // Debts are stated in fiat currency, but prices are in the corresponding stablecoin.
                     var owed = request.Amount.ToAmount(request.Currency == "USD" ? Currency.Usdc.Code : request.Currency);
-                    var (session, timeout) = ((await actors.SessionAsync(request.SessionId, ct)).Id, TimeSpan.FromMilliseconds(request.TimeoutMs));
-                    var key = request.IdempotencyKey ?? NewKey();
+                    var (session, timeout) = ((await actors.GetSessionAsync(request.SessionId, ct)).Id, TimeSpan.FromMilliseconds(request.TimeoutMs));
+                    var key = request.IdempotencyKey ?? CreateIdempotencyKey();
                     var fetch = request.Url is { } url
                         ? new FetchCommands.Fetch(session, url, "GET", new Dictionary<string, string>(), null, owed, key, timeout)
                         : await actors.AskAsync<ActorKeys.Fetches, FetchCommands.Fetch>(new FetchCommands.GetUnpaid(session, key), cancellationToken: ct);
@@ -48,24 +48,24 @@ internal static class FetchMethods
         ];
 
     private static async Task<Dto.Fetched> FetchAsync(PeerActors actors, FetchCommands.Fetch fetch, CancellationToken cancellationToken) =>
-        Of(await actors.AskAsync<ActorKeys.Fetches, FetchResponse>(fetch, (fetch.Timeout * MostRequests) + Grace, cancellationToken));
+        ToApi(await actors.AskAsync<ActorKeys.Fetches, FetchResponse>(fetch, (fetch.Timeout * MaxRequests) + TimeoutMargin, cancellationToken));
 
-    private static string NewKey() => Guid.CreateVersion7().ToString("N");
+    private static string CreateIdempotencyKey() => Guid.CreateVersion7().ToString("N");
 
-    private static Dto.Fetched Of(FetchResponse response) =>
+    private static Dto.Fetched ToApi(FetchResponse response) =>
         new(
             response.Status,
             response.Headers,
             response.Body,
             response.IsBase64,
             response.IsTruncated,
-            ApiResults.NameOf(response.Payment),
-            response.Receipt is { } receipt ? Of(receipt) : null,
+            ApiResults.FormatEnum(response.Payment),
+            response.Receipt is { } receipt ? ToApi(receipt) : null,
             response.IdempotencyKey,
-            ApiResults.Milliseconds(response.Duration)
+            ApiResults.ToMilliseconds(response.Duration)
         );
 
-    private static Dto.FetchReceipt Of(FetchReceipt receipt) =>
+    private static Dto.FetchReceipt ToApi(FetchReceipt receipt) =>
         new(
             receipt.Wire,
             receipt.ChainId,

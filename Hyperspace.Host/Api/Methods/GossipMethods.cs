@@ -14,7 +14,7 @@ internal static class GossipMethods
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system) =>
         [
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.GossipPublish request, CancellationToken ct) =>
                 {
                     var published = await actors.AskAsync<ActorKeys.Gossip, GossipPublished>(
@@ -24,28 +24,28 @@ internal static class GossipMethods
                     return new Dto.PublishedMessage(Convert.ToBase64String(published.MessageId));
                 }
             ),
-            ApiMethod.Of(
-                async (Dto.GossipSubscribe request, INotifications? client, CancellationToken ct) =>
+            ApiMethod.Create(
+                async (Dto.GossipSubscribe request, INotificationSink? client, CancellationToken ct) =>
                 {
-                    var socket = SocketOf(client);
+                    var socket = RequireConnection(client);
                     var gossip = await actors.GetAsync<ActorKeys.Gossip>(ct);
                     await socket.Subscriptions.AddAsync(request.Topic, () => RelayAsync(system, gossip, request.Topic, socket));
                     return new Dto.Subscription(request.Topic);
                 }
             ),
-            ApiMethod.Of(
-                async (Dto.GossipUnsubscribe request, INotifications? client, CancellationToken _) =>
-                    new Dto.EndedSubscription(request.Topic, await SocketOf(client).Subscriptions.RemoveAsync(request.Topic))
+            ApiMethod.Create(
+                async (Dto.GossipUnsubscribe request, INotificationSink? client, CancellationToken _) =>
+                    new Dto.EndedSubscription(request.Topic, await RequireConnection(client).Subscriptions.RemoveAsync(request.Topic))
             ),
         ];
 
-    private static INotifications SocketOf(INotifications? client) =>
+    private static INotificationSink RequireConnection(INotificationSink? client) =>
         client
         ?? throw JsonRpcException.BadParams(
             "Subscriptions require a streaming connection. Call this method on the WebSocket at /ws, or send 'Accept: application/x-ndjson'."
         );
 
-    private static async Task<IDisposable> RelayAsync(ActorSystem system, IActorRef gossip, string topic, INotifications client)
+    private static async Task<IDisposable> RelayAsync(ActorSystem system, IActorRef gossip, string topic, INotificationSink client)
     {
         var subscribed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var relay = new Relay(system.ActorOf(ActorProps.Create(() => new GossipRelayActor(gossip, topic, client, subscribed))), client.Closed);
@@ -57,7 +57,7 @@ internal static class GossipMethods
         catch (TimeoutException)
         {
             relay.Dispose();
-            throw JsonRpcException.Refused(
+            throw JsonRpcException.FromRefusal(
                 new Contracts.Refusal(Contracts.ErrorCodes.Timeout, "The subscription timed out. Try again, or check the peer's log.")
             );
         }
@@ -83,12 +83,12 @@ internal static class GossipMethods
     /// <summary>Forwards a topic's messages to one client as notifications. The gossip actor watches this actor for termination.</summary>
     private sealed class GossipRelayActor : HandlerActor
     {
-        public GossipRelayActor(IActorRef gossip, string topic, INotifications client, TaskCompletionSource subscribed)
+        public GossipRelayActor(IActorRef gossip, string topic, INotificationSink client, TaskCompletionSource subscribed)
         {
             Receive<GossipSubscribed>(_ => subscribed.TrySetResult());
             Receive<Contracts.Refusal>(m =>
             {
-                subscribed.TrySetException(JsonRpcException.Refused(m));
+                subscribed.TrySetException(JsonRpcException.FromRefusal(m));
                 Context.Stop(Self);
             });
             Receive<GossipReceived>(m => client.TryNotify(new Dto.GossipMessage(m.Topic, m.From, m.Data)));

@@ -17,12 +17,12 @@ internal static class LearningMethods
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, IPubSub gossip) =>
         [
-            ApiMethod.Of((Dto.LearningTaskTypes request, CancellationToken _) => Task.FromResult(Known(request, gossip))),
-            ApiMethod.Of(
+            ApiMethod.Create((Dto.LearningTaskTypes request, CancellationToken _) => Task.FromResult(ListTaskTypes(request, gossip))),
+            ApiMethod.Create(
                 async (Dto.SelfImprovingRecordTrajectory request, CancellationToken ct) =>
-                    new Dto.RecordedRun((await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(RecordOf(request), cancellationToken: ct)).TrajectoryId)
+                    new Dto.RecordedRun((await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(ToRecordCommand(request), cancellationToken: ct)).TrajectoryId)
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.SelfImprovingPreview request, CancellationToken ct) =>
                 {
                     var record = new Dto.SelfImprovingRecordTrajectory(
@@ -36,58 +36,58 @@ internal static class LearningMethods
                         request.Repairs
                     );
                     var preview = await actors.AskAsync<ActorKeys.Learning, TrajectoryPreview>(
-                        new TrajectoryCommands.Preview(RecordOf(record)),
+                        new TrajectoryCommands.Preview(ToRecordCommand(record)),
                         cancellationToken: ct
                     );
                     return new Dto.RunPreview(
-                        ApiResults.Of(preview.Run) with
+                        ApiResults.From(preview.Run) with
                         {
                             TrajectoryId = null,
                         },
-                        ApiResults.Each(preview.Replacements, r => new Dto.Replacement(r.Field, r.Kind, r.Count)),
+                        ApiResults.MapAll(preview.Replacements, r => new Dto.Replacement(r.Field, r.Kind, r.Count)),
                         preview.Bytes,
                         preview.BodyByHash
                     );
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.SelfImprovingCurriculum request, CancellationToken ct) =>
                 {
                     var curriculum = await actors.AskAsync<ActorKeys.Learning, CurriculumView>(
                         new TrajectoryCommands.Curriculum(request.TaskType, request.Limit),
                         cancellationToken: ct
                     );
-                    return ApiResults.Each(curriculum.Goals, g => new Dto.PracticeGoal(g.Goal, g.Input, g.SuccessRate, g.Attempts, g.Value, g.Why, g.FailedTrajectoryId));
+                    return ApiResults.MapAll(curriculum.Goals, g => new Dto.PracticeGoal(g.Goal, g.Input, g.SuccessRate, g.Attempts, g.Value, g.Why, g.FailedTrajectoryId));
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.SelfImprovingQuery request, CancellationToken ct) =>
                 {
                     var query = new TrajectoryCommands.Query(request.TaskType, request.Input.ToText(), request.Limit);
-                    return ApiResults.Each(
+                    return ApiResults.MapAll(
                         (await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: ct)).Trajectories,
-                        ApiResults.Of
+                        ApiResults.From
                     );
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.SelfImprovingGet request, CancellationToken ct) =>
                 {
                     var get = new TrajectoryCommands.Get(request.TaskType, request.TrajectoryId, request.Full);
                     var found = await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, GetTimeout, ct);
-                    return ApiResults.Of(found.Run) with { Full = found.Full };
+                    return ApiResults.From(found.Run) with { Full = found.Full };
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.LearningReflect request, CancellationToken ct) =>
                 {
                     var reflect = new TrajectoryCommands.Reflect(request.TaskType, request.Execution.ToText(), request.Outcome == "success", request.Insights);
                     return new Dto.PlaybookBullets(
-                        ApiResults.Each((await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(reflect, cancellationToken: ct)).Bullets, ApiResults.Of)
+                        ApiResults.MapAll((await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(reflect, cancellationToken: ct)).Bullets, ApiResults.From)
                     );
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.LearningFollow request, CancellationToken ct) =>
                     new Dto.FollowedTaskType(
                         (
@@ -95,29 +95,29 @@ internal static class LearningMethods
                         ).TaskType
                     )
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.LearningPlaybook request, CancellationToken ct) =>
                 {
                     var playbook = await actors.AskAsync<ActorKeys.Learning, PlaybookView>(
                         new TrajectoryCommands.GetPlaybook(request.TaskType),
                         cancellationToken: ct
                     );
-                    return new Dto.PlaybookBullets(ApiResults.Each(playbook.Bullets, ApiResults.Of));
+                    return new Dto.PlaybookBullets(ApiResults.MapAll(playbook.Bullets, ApiResults.From));
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.LearningContext request, CancellationToken ct) =>
                 {
                     var notes = await ContextNotes.FindAsync(actors, request, ct);
-                    var question = new TrajectoryCommands.GetContext(request.TaskType, request.Input.ToText(), request.Limit)
+                    var command = new TrajectoryCommands.GetContext(request.TaskType, request.Input.ToText(), request.Limit)
                     {
                         TokenBudget = request.TokenBudget - notes.Tokens,
                         SessionId = request.SessionId,
                     };
-                    var context = await actors.AskAsync<ActorKeys.Learning, LearningContext>(question, cancellationToken: ct);
+                    var context = await actors.AskAsync<ActorKeys.Learning, LearningContext>(command, cancellationToken: ct);
                     return new Dto.RunContext(
-                        ApiResults.Each(context.Bullets, ApiResults.Of),
-                        ApiResults.Each(context.Exemplars, ApiResults.Of),
+                        ApiResults.MapAll(context.Bullets, ApiResults.From),
+                        ApiResults.MapAll(context.Exemplars, ApiResults.From),
                         context.ContextId,
                         context.Tokens + notes.Tokens,
                         notes.Notes
@@ -127,18 +127,18 @@ internal static class LearningMethods
         ];
 
     /// <summary>Lists the known task types from gossip subscriptions. A peer that follows a task type subscribes to its topic.</summary>
-    private static IReadOnlyList<Dto.KnownTaskType> Known(Dto.LearningTaskTypes request, IPubSub gossip)
+    private static IReadOnlyList<Dto.KnownTaskType> ListTaskTypes(Dto.LearningTaskTypes request, IPubSub gossip)
     {
-        var own = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);
-        var others = gossip.TopicsOfPeers(Topics.TrajectoriesPrefix);
+        var localTopics = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);
+        var remoteTopics = gossip.TopicsOfPeers(Topics.TrajectoriesPrefix);
         return
         [
-            .. own.Union(others.Keys)
+            .. localTopics.Union(remoteTopics.Keys)
                 .Select(topic => (Name: topic[Topics.TrajectoriesPrefix.Length..], Topic: topic))
                 .Select(t => new Dto.KnownTaskType(
                     t.Name,
-                    own.Contains(t.Topic),
-                    others.GetValueOrDefault(t.Topic),
+                    localTopics.Contains(t.Topic),
+                    remoteTopics.GetValueOrDefault(t.Topic),
                     request.Query is { } query ? Math.Round(NameSearch.ScoreOf(query, t.Name), 3) : 1
                 ))
                 .Where(t => t.Score > 0)
@@ -149,14 +149,14 @@ internal static class LearningMethods
         ];
     }
 
-    private static TrajectoryCommands.Record RecordOf(Dto.SelfImprovingRecordTrajectory request) =>
-        new(request.TaskType, request.Input.ToText(), ApiResults.Each(request.Steps, StepOf), request.Output.ToText(), request.Reward, request.SessionId)
+    private static TrajectoryCommands.Record ToRecordCommand(Dto.SelfImprovingRecordTrajectory request) =>
+        new(request.TaskType, request.Input.ToText(), ApiResults.MapAll(request.Steps, ToStepView), request.Output.ToText(), request.Reward, request.SessionId)
         {
             ContextId = request.ContextId,
             Repairs = request.Repairs,
         };
 
-    private static TrajectoryStepView StepOf(Dto.RunStep step) =>
+    private static TrajectoryStepView ToStepView(Dto.RunStep step) =>
         new(
             step.Kind,
             step.Name ?? step.Tool ?? throw JsonRpcException.BadParams("Each step requires a 'name': the tool id or a description of the action."),

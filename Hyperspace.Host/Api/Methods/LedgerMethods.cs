@@ -20,7 +20,7 @@ internal static class LedgerMethods
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, PeerId self) =>
         [
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.LedgerBalances request, CancellationToken ct) =>
                 {
                     var balances = await actors.AskAsync<ActorKeys.Ledger, LedgerBalances>(
@@ -28,47 +28,47 @@ internal static class LedgerMethods
                         cancellationToken: ct
                     );
                     return new Dto.AccountBalances(
-                        ApiResults.Each(balances.Balances, b => new Dto.AccountBalance(
+                        ApiResults.MapAll(balances.Balances, b => new Dto.AccountBalance(
                             b.Account,
                             b.Balance.Currency,
-                            Of(b.Balance),
-                            Of(b.Debits),
-                            Of(b.Credits)
+                            ToApi(b.Balance),
+                            ToApi(b.Debits),
+                            ToApi(b.Credits)
                         )),
                         balances.Next
                     );
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.LedgerStatement request, CancellationToken ct) =>
                 {
-                    var question = new LedgerCommands.GetStatement(request.Account, request.Currency, CursorOf(request.After), request.Limit);
-                    var statement = await actors.AskAsync<ActorKeys.Ledger, LedgerStatement>(question, cancellationToken: ct);
+                    var query = new LedgerCommands.GetStatement(request.Account, request.Currency, ParseCursor(request.After), request.Limit);
+                    var statement = await actors.AskAsync<ActorKeys.Ledger, LedgerStatement>(query, cancellationToken: ct);
                     return new Dto.AccountStatement(
                         statement.Account,
-                        ApiResults.Each(statement.Lines, Of),
+                        ApiResults.MapAll(statement.Lines, ToApi),
                         statement.Next == 0 ? null : statement.Next.ToString(CultureInfo.InvariantCulture)
                     );
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.LedgerAudit request, CancellationToken ct) =>
                 {
                     var audit = await actors.AskAsync<ActorKeys.Ledger, LedgerAudit>(new LedgerCommands.Audit(request.Account), AuditTimeout, ct);
-                    var skipped = ApiResults.Each(audit.Skipped, s => new Dto.SkippedEvents(s.Manifest, s.Count));
+                    var skipped = ApiResults.MapAll(audit.Skipped, s => new Dto.SkippedEvents(s.Manifest, s.Count));
                     return new Dto.Audit(audit.Ok, audit.Events, audit.Entries, audit.Channels, audit.Busy, skipped, audit.Differences);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.LedgerIncome request, CancellationToken ct) =>
                 {
                     var by = Enum.Parse<IncomeBy>(request.By, ignoreCase: true);
-                    var question = new LedgerCommands.GetIncome(by, request.Since, request.Limit);
-                    var income = await actors.AskAsync<ActorKeys.Ledger, LedgerIncome>(question, cancellationToken: ct);
-                    return ApiResults.Each(income.Sums, s => new Dto.Income(s.Name, s.Amount.Currency, Of(s.Amount), s.Calls));
+                    var query = new LedgerCommands.GetIncome(by, request.Since, request.Limit);
+                    var income = await actors.AskAsync<ActorKeys.Ledger, LedgerIncome>(query, cancellationToken: ct);
+                    return ApiResults.MapAll(income.Sums, s => new Dto.Income(s.Name, s.Amount.Currency, ToApi(s.Amount), s.Calls));
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.LedgerSettlements request, CancellationToken ct) =>
                 {
                     var settlements = await actors.AskAsync<ActorKeys.Ledger, LedgerSettlements>(
@@ -76,31 +76,31 @@ internal static class LedgerMethods
                         cancellationToken: ct
                     );
                     return new Dto.Settlements(
-                        ApiResults.Each(settlements.Local, Of),
-                        ApiResults.Each(settlements.Received, Of),
-                        ApiResults.Each(settlements.Pairs, Of)
+                        ApiResults.MapAll(settlements.Local, ToApi),
+                        ApiResults.MapAll(settlements.Received, ToApi),
+                        ApiResults.MapAll(settlements.Pairs, ToApi)
                     );
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.LedgerCloseRound _, CancellationToken ct) =>
-                    Of(await actors.AskAsync<ActorKeys.Ledger, SettlementView>(new LedgerCommands.CloseRound(), cancellationToken: ct))
+                    ToApi(await actors.AskAsync<ActorKeys.Ledger, SettlementView>(new LedgerCommands.CloseRound(), cancellationToken: ct))
             ),
-            ApiMethod.Of((Dto.LedgerCredit request, CancellationToken ct) => CreditAsync(actors, new CreditCommands.Get(Other(request.Peer, self)), ct)),
-            ApiMethod.Of(
+            ApiMethod.Create((Dto.LedgerCredit request, CancellationToken ct) => CreditAsync(actors, new CreditCommands.Get(ParseCounterparty(request.Peer, self)), ct)),
+            ApiMethod.Create(
                 (Dto.LedgerLimit request, CancellationToken ct) =>
                     CreditAsync(
                         actors,
-                        new CreditCommands.SetLimit(Other(request.Peer, self), Currency.Parse(request.Currency), request.Limit?.ToAmount(request.Currency)),
+                        new CreditCommands.SetLimit(ParseCounterparty(request.Peer, self), Currency.Parse(request.Currency), request.Limit?.ToAmount(request.Currency)),
                         ct
                     )
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 (Dto.LedgerReceived request, CancellationToken ct) =>
                     CreditAsync(
                         actors,
                         new CreditCommands.RecordPayment(
-                            Other(request.Peer, self),
+                            ParseCounterparty(request.Peer, self),
                             request.Amount.ToAmount(request.Currency),
                             IsReceived: true,
                             request.Reference,
@@ -109,12 +109,12 @@ internal static class LedgerMethods
                         ct
                     )
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 (Dto.LedgerPaid request, CancellationToken ct) =>
                     CreditAsync(
                         actors,
                         new CreditCommands.RecordPayment(
-                            Other(request.Peer, self),
+                            ParseCounterparty(request.Peer, self),
                             request.Amount.ToAmount(request.Currency),
                             IsReceived: false,
                             request.Reference,
@@ -126,15 +126,15 @@ internal static class LedgerMethods
         ];
 
     private static async Task<IReadOnlyList<Dto.Credit>> CreditAsync(PeerActors actors, object command, CancellationToken cancellationToken) =>
-        ApiResults.Each((await actors.AskAsync<ActorKeys.Channels, PeerCredits>(command, cancellationToken: cancellationToken)).Credits, Of);
+        ApiResults.MapAll((await actors.AskAsync<ActorKeys.Channels, PeerCredits>(command, cancellationToken: cancellationToken)).Credits, ToApi);
 
     /// <summary>Parses a counterparty's peer id. Rejects this peer's own id, because a peer cannot owe itself.</summary>
-    private static string Other(string named, PeerId self) =>
-        Peers.Named(named, "peer") is var peer && peer != self.ToString()
+    private static string ParseCounterparty(string text, PeerId self) =>
+        PeerIdParameter.Normalize(text, "peer") is var peer && peer != self.ToString()
             ? peer
             : throw JsonRpcException.BadParams("'peer' is this peer's own id. Pass the counterparty's peer id.");
 
-    private static long CursorOf(string? after) =>
+    private static long ParseCursor(string? after) =>
         after is null ? 0
         : long.TryParse(after, NumberStyles.None, CultureInfo.InvariantCulture, out var cursor) ? cursor
         : throw JsonRpcException.BadParams("'after' must be the 'next' cursor from a previous response.");
@@ -143,43 +143,43 @@ internal static class LedgerMethods
     /// Converts a ledger amount to an exact decimal. Amounts in wei, and amounts too large for a decimal, become a string with the integer number of wei or
     /// micro-units.
     /// </summary>
-    private static Dto.ExactNumber Of(LedgerAmount amount) =>
+    private static Dto.ExactNumber ToApi(LedgerAmount amount) =>
         amount.Currency == "WEI" || amount.Units.Length > MaxDigits
             ? new Dto.ExactNumber(amount.Units, IsText: true)
             : new Dto.ExactNumber(decimal.Parse(amount.Units, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) / Amount.Scale);
 
-    private static Dto.StatementLine Of(LedgerLine line) =>
+    private static Dto.StatementLine ToApi(LedgerLine line) =>
         new(
             line.Cursor.ToString(CultureInfo.InvariantCulture),
             line.EntryId,
             line.Time,
             line.Kind,
             line.Memo,
-            Of(line.Amount),
-            Of(line.Balance),
+            ToApi(line.Amount),
+            ToApi(line.Balance),
             line.Amount.Currency
         );
 
-    private static Dto.Settlement Of(SettlementView settlement) =>
+    private static Dto.Settlement ToApi(SettlementView settlement) =>
         new(
             settlement.PeerId,
             settlement.Round,
             settlement.Published,
-            ApiResults.Each(settlement.Lines, line => new Dto.SettlementLine(line.Counterparty, line.Net.Currency, Of(line.Net), Of(line.Position)))
+            ApiResults.MapAll(settlement.Lines, line => new Dto.SettlementLine(line.Counterparty, line.Net.Currency, ToApi(line.Net), ToApi(line.Position)))
         );
 
-    private static Dto.SettlementPair Of(SettlementPair pair) =>
+    private static Dto.SettlementPair ToApi(SettlementPair pair) =>
         new(
             pair.Round,
             pair.Peer,
             pair.Counterparty,
             pair.Net.Currency,
-            Of(pair.Net),
-            pair.CounterNet is { } counter ? Of(counter) : null,
+            ToApi(pair.Net),
+            pair.CounterNet is { } counter ? ToApi(counter) : null,
             pair.Agree,
             pair.PositionsAgree
         );
 
-    private static Dto.Credit Of(CreditView credit) =>
-        new(credit.Counterparty, credit.Limit.Currency, Of(credit.Limit), Of(credit.Used), Of(credit.Remaining), Of(credit.Promised), Of(credit.Position));
+    private static Dto.Credit ToApi(CreditView credit) =>
+        new(credit.Counterparty, credit.Limit.Currency, ToApi(credit.Limit), ToApi(credit.Used), ToApi(credit.Remaining), ToApi(credit.Promised), ToApi(credit.Position));
 }

@@ -12,23 +12,23 @@ internal static class MatrixMethods
 {
     public static IEnumerable<ApiMethod> All(PeerActors actors) =>
         [
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MatrixSearch request, CancellationToken ct) =>
                 {
                     var search = new MatrixCommands.Search(request.Query, request.Types ?? [], request.Limit);
-                    return ApiResults.Each((await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct)).Hits, hit =>
-                        Of(hit, request.Query)
+                    return ApiResults.MapAll((await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct)).Hits, hit =>
+                        ToApi(hit, request.Query)
                     );
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MatrixRegister request, CancellationToken ct) =>
                 {
                     var describe = new ToolCommands.RegisterCapability(request.Type, request.Name, request.Description, request.Tags ?? []);
                     return new Dto.CapabilityName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(describe, cancellationToken: ct)).ToolId);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MatrixUnregister request, CancellationToken ct) =>
                     new Dto.CapabilityName(
                         (
@@ -36,28 +36,28 @@ internal static class MatrixMethods
                         ).ToolId
                     )
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MatrixFeedback request, CancellationToken ct) =>
                 {
-                    var feedback = new MatrixCommands.Feedback(IdOf(request), request.Query ?? request.Result?.Query ?? throw Missing("query"), request.Vote);
+                    var feedback = new MatrixCommands.Feedback(GetCapabilityId(request), request.Query ?? request.Result?.Query ?? throw CreateMissingParameterError("query"), request.Vote);
                     return new Dto.Feedback((await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct)).Outcomes);
                 }
             ),
         ];
 
-    private static string IdOf(Dto.MatrixFeedback request) =>
+    private static string GetCapabilityId(Dto.MatrixFeedback request) =>
         request.Id is not null && request.Result is not null
             ? throw JsonRpcException.BadParams("Pass either 'id' or 'result', not both.")
-            : request.Id ?? request.Result?.Id ?? throw Missing("id");
+            : request.Id ?? request.Result?.Id ?? throw CreateMissingParameterError("id");
 
-    private static JsonRpcException Missing(string name) => JsonRpcException.BadParams($"Missing parameter '{name}'. Pass it, or pass a complete matrix.search result as 'result'.");
+    private static JsonRpcException CreateMissingParameterError(string name) => JsonRpcException.BadParams($"Missing parameter '{name}'. Pass it, or pass a complete matrix.search result as 'result'.");
 
-    private static Dto.Hit Of(MatrixHit hit, string query) =>
+    private static Dto.Hit ToApi(MatrixHit hit, string query) =>
         new(
             hit.Capability.Id,
             hit.Capability.Name,
             hit.Capability.Type,
-            ApiResults.Score(hit.Score),
+            ApiResults.RoundScore(hit.Score),
             hit.Why,
             hit.Capability.Description,
             hit.Capability.Tags,

@@ -14,7 +14,7 @@ internal static class MemoryMethods
 
     public static IEnumerable<ApiMethod> All(PeerActors actors) =>
         [
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MemoryStore request, CancellationToken ct) =>
                 {
                     var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
@@ -23,7 +23,7 @@ internal static class MemoryMethods
                     return new Dto.StoredMemory(stored.Id, stored.ReplicaCount, stored.Refusal);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MemoryRecall request, CancellationToken ct) =>
                 {
                     var command = new MemoryCommands.Recall(
@@ -36,26 +36,26 @@ internal static class MemoryMethods
                         request.Limit
                     );
                     var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(command, Timeout, ct);
-                    return ApiResults.Each(found.Notes, Recalled);
+                    return ApiResults.MapAll(found.Notes, ToRecalledMemory);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MemoryGet request, CancellationToken ct) =>
-                    Of(await actors.AskAsync<ActorKeys.Memory, MemoryNote>(new MemoryCommands.Get(request.Id), Timeout, ct))
+                    ToApi(await actors.AskAsync<ActorKeys.Memory, MemoryNote>(new MemoryCommands.Get(request.Id), Timeout, ct))
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MemoryList request, CancellationToken ct) =>
-                    ApiResults.Each(
+                    ApiResults.MapAll(
                         (
                             await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(
                                 new MemoryCommands.List(request.SessionId, request.Before, request.Limit),
                                 cancellationToken: ct
                             )
                         ).Notes,
-                        Of
+                        ToApi
                     )
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MemoryForget request, CancellationToken ct) =>
                     new Dto.ForgottenMemories(
                         (
@@ -67,22 +67,22 @@ internal static class MemoryMethods
                         ).Count
                     )
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MemoryExport request, CancellationToken ct) =>
                 {
                     var list = new MemoryCommands.List(Before: request.Before, Limit: request.Limit);
                     var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, Timeout, ct);
                     var key = request.WithKey ? await actors.AskAsync<ActorKeys.Memory, MemoryKey>(new MemoryCommands.GetKey(), cancellationToken: ct) : null;
-                    return new Dto.ExportedMemories(ApiResults.Each(notes.Notes, Of), key?.Key);
+                    return new Dto.ExportedMemories(ApiResults.MapAll(notes.Notes, ToApi), key?.Key);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MemoryRestore request, CancellationToken ct) =>
                     new Dto.RestoredMemories(
                         (await actors.AskAsync<ActorKeys.Memory, MemoriesRestored>(new MemoryCommands.Restore(request.Key), Timeout, ct)).Count
                     )
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MemoryGetStatus _, CancellationToken ct) =>
                 {
                     var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), cancellationToken: ct);
@@ -92,10 +92,10 @@ internal static class MemoryMethods
         ];
 
     /// <summary>Converts a note to a <c>memory.recall</c> result.</summary>
-    internal static Dto.RecalledMemory Recalled(MemoryNote note) =>
+    internal static Dto.RecalledMemory ToRecalledMemory(MemoryNote note) =>
         new(note.Id, note.Content, note.Score, note.Author, NullIfEmpty(note.SessionId.Value), note.At, note.ReplacedBy);
 
-    private static Dto.KeptMemory Of(MemoryNote note) =>
+    private static Dto.KeptMemory ToApi(MemoryNote note) =>
         new(note.Id, note.Content, note.Author, NullIfEmpty(note.SessionId.Value), note.At, note.Shared, note.Tags, note.ReplacedBy, note.ExpiresAt);
 
     private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;

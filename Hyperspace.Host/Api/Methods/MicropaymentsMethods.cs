@@ -13,57 +13,57 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>micropayments.channel.*</c> API methods for outgoing and incoming payment channels.</summary>
 internal sealed class MicropaymentsMethods(PeerActors actors)
 {
-    private const int MaxKnown = 10_000;
-    private static readonly TimeSpan OnChain = TimeSpan.FromMinutes(3);
-    private static readonly TimeSpan Payment = TimeSpan.FromSeconds(60);
+    private const int MaxCachedKeys = 10_000;
+    private static readonly TimeSpan OnChainTimeout = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan PaymentTimeout = TimeSpan.FromSeconds(60);
 
     // Starting a transfer queries the wallet's balance on a chain.
-    private static readonly TimeSpan BeginTransfer = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan BeginTransferTimeout = TimeSpan.FromSeconds(60);
 
     // A channel id's key never changes, so it is safe to cache.
-    private readonly ConcurrentDictionary<string, (ChannelKey Key, Currency Currency)> _known = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (ChannelKey Key, Currency Currency)> _keyCache = new(StringComparer.Ordinal);
 
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Of<Dto.MicropaymentsChannelOpen, Dto.Channel>(OpenAsync),
-            ApiMethod.Of<Dto.MicropaymentsChannelPay, Dto.ChannelPayment>(PayAsync),
-            ApiMethod.Of<Dto.MicropaymentsChannelTopUp, Dto.Channel>(TopUpAsync),
-            ApiMethod.Of<Dto.MicropaymentsChannelClose, Dto.Channel>(CloseAsync),
-            ApiMethod.Of(
+            ApiMethod.Create<Dto.MicropaymentsChannelOpen, Dto.Channel>(OpenAsync),
+            ApiMethod.Create<Dto.MicropaymentsChannelPay, Dto.ChannelPayment>(PayAsync),
+            ApiMethod.Create<Dto.MicropaymentsChannelTopUp, Dto.Channel>(TopUpAsync),
+            ApiMethod.Create<Dto.MicropaymentsChannelClose, Dto.Channel>(CloseAsync),
+            ApiMethod.Create(
                 async (Dto.MicropaymentsChannelList _, CancellationToken ct) =>
                 {
-                    var totals = await TotalsAsync(ct);
-                    return ApiResults.Each(totals.Paying.Select(ApiResults.Of).Concat(totals.Receiving.Select(ApiResults.Of)), channel => channel);
+                    var totals = await GetTotalsAsync(ct);
+                    return ApiResults.MapAll(totals.Paying.Select(ApiResults.From).Concat(totals.Receiving.Select(ApiResults.From)), channel => channel);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MicropaymentsChannelGet request, CancellationToken ct) =>
                 {
-                    var totals = await TotalsAsync(ct);
-                    return totals.Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is { } paying ? ApiResults.Of(paying)
-                        : totals.Receiving.FirstOrDefault(c => c.ChannelId.Value == request.ChannelId) is { } receiving ? ApiResults.Of(receiving)
-                        : throw Unknown();
+                    var totals = await GetTotalsAsync(ct);
+                    return totals.Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is { } paying ? ApiResults.From(paying)
+                        : totals.Receiving.FirstOrDefault(c => c.ChannelId.Value == request.ChannelId) is { } receiving ? ApiResults.From(receiving)
+                        : throw CreateNotFoundError();
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MicropaymentsChannelTransfer request, CancellationToken ct) =>
-                    Of(
+                    ToApi(
                         await actors.AskAsync<ActorKeys.Transfers, ChannelTransferView>(
                             new TransferCommands.Begin(new(request.ChannelId), (ulong)request.ToChain),
-                            BeginTransfer,
+                            BeginTransferTimeout,
                             ct
                         )
                     )
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.MicropaymentsChannelTransferred request, CancellationToken ct) =>
-                    Of(await actors.AskAsync<ActorKeys.Transfers, ChannelTransferView>(new TransferCommands.Get(new(request.ChannelId)), cancellationToken: ct))
+                    ToApi(await actors.AskAsync<ActorKeys.Transfers, ChannelTransferView>(new TransferCommands.Get(new(request.ChannelId)), cancellationToken: ct))
             ),
         ];
 
     private async Task<Dto.Channel> OpenAsync(Dto.MicropaymentsChannelOpen request, CancellationToken cancellationToken)
     {
-        var payee = Peers.Named(request.Payee, "payee");
+        var payee = PeerIdParameter.Normalize(request.Payee, "payee");
         var chain = request.Chain is > 0 and var id ? (ulong?)id : null;
         var budget = request.Budget.ToAmount(request.Currency);
         var key = new ChannelKey(payee, budget.Currency);
@@ -76,21 +76,21 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
             && (chain is null ? !inUse.OnChain : inUse.OnChain && inUse.ChainId == chain)
         )
         {
-            return await RaiseAsync(inUse, Math.Max(inUse.Deposit.MicroUnits, inUse.Signed.MicroUnits + budget.MicroUnits), cancellationToken);
+            return await RaiseDepositAsync(inUse, Math.Max(inUse.Deposit.MicroUnits, inUse.Signed.MicroUnits + budget.MicroUnits), cancellationToken);
         }
 
         var open = new PayerChannelCommands.Open(key, budget, chain);
-        return ApiResults.Of(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(open, chain is null ? null : OnChain, cancellationToken));
+        return ApiResults.From(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(open, chain is null ? null : OnChainTimeout, cancellationToken));
     }
 
     private async Task<Dto.ChannelPayment> PayAsync(Dto.MicropaymentsChannelPay request, CancellationToken cancellationToken)
     {
         if (request.Amount == 0)
         {
-            throw JsonRpcException.Refused(new Refusal(ErrorCodes.InvalidAmount, "'amount' must be greater than zero."));
+            throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.InvalidAmount, "'amount' must be greater than zero."));
         }
 
-        var (key, currency) = await FindAsync(request.ChannelId, cancellationToken);
+        var (key, currency) = await ResolveChannelKeyAsync(request.ChannelId, cancellationToken);
         var requestId = request.RequestId ?? $"pay_{Guid.CreateVersion7():N}";
         var send = new PayerChannelCommands.Send(
             key,
@@ -100,86 +100,86 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
             SessionId.FromNullable(request.SessionId),
             new(request.ChannelId)
         );
-        var status = await actors.AskAsync<ActorKeys.PayerChannels, PaymentStatus>(send, Payment, cancellationToken);
-        return new Dto.ChannelPayment(request.ChannelId, status.RequestId, ApiResults.NameOf(status.Outcome), status.Cost.ToDecimal());
+        var status = await actors.AskAsync<ActorKeys.PayerChannels, PaymentStatus>(send, PaymentTimeout, cancellationToken);
+        return new Dto.ChannelPayment(request.ChannelId, status.RequestId, ApiResults.FormatEnum(status.Outcome), status.Cost.ToDecimal());
     }
 
     private async Task<Dto.Channel> TopUpAsync(Dto.MicropaymentsChannelTopUp request, CancellationToken cancellationToken)
     {
-        var (key, currency) = await FindAsync(request.ChannelId, cancellationToken);
-        var now = await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(new PayerChannelCommands.Get(key), cancellationToken: cancellationToken);
-        return await RaiseAsync(
-            now with
+        var (key, currency) = await ResolveChannelKeyAsync(request.ChannelId, cancellationToken);
+        var current = await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(new PayerChannelCommands.Get(key), cancellationToken: cancellationToken);
+        return await RaiseDepositAsync(
+            current with
             {
                 ChannelId = new(request.ChannelId),
             },
-            now.Deposit.MicroUnits + request.Amount.ToAmount(currency).MicroUnits,
+            current.Deposit.MicroUnits + request.Amount.ToAmount(currency).MicroUnits,
             cancellationToken
         );
     }
 
     /// <summary>Raises a channel's deposit to the given total, unless the channel has been replaced since it was read.</summary>
-    private async Task<Dto.Channel> RaiseAsync(PayerChannelView now, ulong depositMicro, CancellationToken cancellationToken)
+    private async Task<Dto.Channel> RaiseDepositAsync(PayerChannelView current, ulong depositMicro, CancellationToken cancellationToken)
     {
-        var topUp = new PayerChannelCommands.TopUp(now.ChannelKey, depositMicro, now.ChannelId) { ExpectedDepositMicro = now.Deposit.MicroUnits };
-        return ApiResults.Of(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(topUp, now.OnChain ? OnChain : null, cancellationToken));
+        var topUp = new PayerChannelCommands.TopUp(current.ChannelKey, depositMicro, current.ChannelId) { ExpectedDepositMicro = current.Deposit.MicroUnits };
+        return ApiResults.From(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(topUp, current.OnChain ? OnChainTimeout : null, cancellationToken));
     }
 
     private async Task<Dto.Channel> CloseAsync(Dto.MicropaymentsChannelClose request, CancellationToken cancellationToken)
     {
-        if ((await TotalsAsync(cancellationToken)).Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is { Phase: ChannelPhase.Closed } closed)
+        if ((await GetTotalsAsync(cancellationToken)).Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is { Phase: ChannelPhase.Closed } closed)
         {
-            return ApiResults.Of(closed);
+            return ApiResults.From(closed);
         }
 
-        var (key, _) = await FindAsync(request.ChannelId, cancellationToken);
-        return ApiResults.Of(
+        var (key, _) = await ResolveChannelKeyAsync(request.ChannelId, cancellationToken);
+        return ApiResults.From(
             await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(
                 new PayerChannelCommands.Close(key, new(request.ChannelId)),
-                Payment,
+                PaymentTimeout,
                 cancellationToken
             )
         );
     }
 
     /// <summary>Returns the key and currency of the current outgoing channel with the given id.</summary>
-    private async Task<(ChannelKey Key, Currency Currency)> FindAsync(string channelId, CancellationToken cancellationToken)
+    private async Task<(ChannelKey Key, Currency Currency)> ResolveChannelKeyAsync(string channelId, CancellationToken cancellationToken)
     {
-        if (_known.TryGetValue(channelId, out var known))
+        if (_keyCache.TryGetValue(channelId, out var cached))
         {
-            return known;
+            return cached;
         }
 
-        var totals = await TotalsAsync(cancellationToken);
+        var totals = await GetTotalsAsync(cancellationToken);
         var found = totals.Paying.FirstOrDefault(c => c.ChannelId?.Value == channelId)
             ?? throw (
                 totals.Receiving.Any(c => c.ChannelId.Value == channelId)
-                    ? JsonRpcException.Refused(
+                    ? JsonRpcException.FromRefusal(
                         new Refusal(ErrorCodes.OperationDenied, "This peer is the channel's payee. Only the payer can pay, top up or close the channel.")
                     )
-                    : Unknown()
+                    : CreateNotFoundError()
             );
         if (found.Phase == ChannelPhase.Closed)
         {
-            throw JsonRpcException.Refused(new Refusal(ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel."));
+            throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel."));
         }
 
-        if (_known.Count < MaxKnown)
+        if (_keyCache.Count < MaxCachedKeys)
         {
-            _known[channelId] = (found.ChannelKey, found.Deposit.Currency);
+            _keyCache[channelId] = (found.ChannelKey, found.Deposit.Currency);
         }
 
         return (found.ChannelKey, found.Deposit.Currency);
     }
 
-    private Task<ChannelTotals> TotalsAsync(CancellationToken cancellationToken) =>
+    private Task<ChannelTotals> GetTotalsAsync(CancellationToken cancellationToken) =>
         actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), cancellationToken: cancellationToken);
 
-    private static JsonRpcException Unknown() =>
-        JsonRpcException.Refused(
+    private static JsonRpcException CreateNotFoundError() =>
+        JsonRpcException.FromRefusal(
             new Refusal(ErrorCodes.ChannelNotFound, "Channel not found. Call micropayments.channel.list to list this peer's channels.")
         );
 
-    private static Dto.ChannelTransfer Of(ChannelTransferView view) =>
-        new(view.ChannelId.Value, view.FromChainId, view.ToChainId, ApiResults.NameOf(view.Step), view.Moved.ToDecimal(), view.NewChannelId?.Value, view.Error);
+    private static Dto.ChannelTransfer ToApi(ChannelTransferView view) =>
+        new(view.ChannelId.Value, view.FromChainId, view.ToChainId, ApiResults.FormatEnum(view.Step), view.Moved.ToDecimal(), view.NewChannelId?.Value, view.Error);
 }

@@ -33,20 +33,20 @@ internal sealed class NodeMethods(
 {
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
-    private readonly Neighbours _neighbours = new(network, ping, actors, time);
+    private readonly NeighborMonitor _neighbours = new(network, ping, actors, time);
 
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Of((Dto.NodeInfo _, CancellationToken _) => Task.FromResult(Info())),
-            ApiMethod.Of((Dto.NodeStop _, CancellationToken _) => Task.FromResult(Stop())),
-            ApiMethod.Of((Dto.NodeHealth _, CancellationToken _) => health.LookAsync()),
-            ApiMethod.Of((Dto.NodeDiagnose _, CancellationToken ct) => diagnosis.LookAsync(ct)),
-            ApiMethod.Of(
+            ApiMethod.Create((Dto.NodeInfo _, CancellationToken _) => Task.FromResult(GetInfo())),
+            ApiMethod.Create((Dto.NodeStop _, CancellationToken _) => Task.FromResult(Stop())),
+            ApiMethod.Create((Dto.NodeHealth _, CancellationToken _) => health.CheckAsync()),
+            ApiMethod.Create((Dto.NodeDiagnose _, CancellationToken ct) => diagnosis.DiagnoseAsync(ct)),
+            ApiMethod.Create(
                 async (Dto.NodePeers _, CancellationToken ct) =>
                     (IReadOnlyList<Dto.ConnectedPeer>)await Task.WhenAll(network.ConnectedPeers.Select(peer => DescribeAsync(peer, ct)))
             ),
-            ApiMethod.Of((Dto.NodeNeighbours _, CancellationToken ct) => _neighbours.ListAsync(ct)),
-            ApiMethod.Of(
+            ApiMethod.Create((Dto.NodeNeighbours _, CancellationToken ct) => _neighbours.ListAsync(ct)),
+            ApiMethod.Create(
                 async (Dto.NodeConnect request, CancellationToken ct) =>
                     new Dto.DialledPeer(
                         (await actors.AskAsync<ActorKeys.Connections, Dialed>(new ConnectionCommands.Dial(request.Multiaddr), cancellationToken: ct)).PeerId
@@ -61,16 +61,16 @@ internal sealed class NodeMethods(
         return new Dto.StoppingPeer(identity.PeerId.ToString());
     }
 
-    private Dto.PeerInfo Info()
+    private Dto.PeerInfo GetInfo()
     {
         var counters = pubSub.Counters;
         return new Dto.PeerInfo(
             identity.PeerId.ToString(),
             Hex.Encode(identity.Wallet.Address.Span),
             Secp256k1Wallet.Library,
-            ApiResults.Each(network.ListenAddresses, a => a.WithPeer(identity.PeerId).ToString()),
+            ApiResults.MapAll(network.ListenAddresses, a => a.WithPeer(identity.PeerId).ToString()),
             options.AgentVersion,
-            ApiResults.NameOf(options.Profile),
+            ApiResults.FormatEnum(options.Profile),
             Math.Round((time.GetUtcNow() - _startedAt).TotalSeconds, 3),
             network.ConnectedPeers.Count,
             [.. pubSub.Topics.Order(StringComparer.Ordinal)],
@@ -78,7 +78,7 @@ internal sealed class NodeMethods(
             new Dto.GossipCounters(counters.Published, counters.Delivered, counters.Duplicates, counters.Rejected, counters.BytesIn, counters.BytesOut),
             Environment.WorkingSet,
             Environment.ProcessId,
-            Underway.Of(system)
+            LongRunningWork.List(system)
         );
     }
 
@@ -87,18 +87,18 @@ internal sealed class NodeMethods(
         var record = network.Find(peer);
         return new Dto.ConnectedPeer(
             peer.ToString(),
-            ApiResults.Each(record?.Addresses ?? [], a => a.ToString()),
-            await LatencyAsync(peer, cancellationToken),
+            ApiResults.MapAll(record?.Addresses ?? [], a => a.ToString()),
+            await MeasureLatencyAsync(peer, cancellationToken),
             [.. record?.Protocols ?? []],
             record?.AgentVersion
         );
     }
 
-    private async Task<double?> LatencyAsync(PeerId peer, CancellationToken cancellationToken)
+    private async Task<double?> MeasureLatencyAsync(PeerId peer, CancellationToken cancellationToken)
     {
         try
         {
-            return ApiResults.Milliseconds(await ping.PingAsync(peer, cancellationToken).WaitAsync(PingTimeout, time, cancellationToken));
+            return ApiResults.ToMilliseconds(await ping.PingAsync(peer, cancellationToken).WaitAsync(PingTimeout, time, cancellationToken));
         }
         catch (Exception e) when (e is IOException or TimeoutException)
         {

@@ -11,18 +11,18 @@ internal static class ReputationMethods
 {
     public static IEnumerable<ApiMethod> All(PeerActors actors) =>
         [
-            ApiMethod.Of(async (Dto.ReputationGet request, CancellationToken ct) => Of(await GetAsync(actors, request.PeerId, ct))),
-            ApiMethod.Of(
+            ApiMethod.Create(async (Dto.ReputationGet request, CancellationToken ct) => ToApi(await GetAsync(actors, request.PeerId, ct))),
+            ApiMethod.Create(
                 async (Dto.ReputationExplain request, CancellationToken ct) =>
                 {
                     var view = await GetAsync(actors, request.PeerId, ct);
-                    return Of(view) with { Reasons = ApiResults.Each(view.Reasons, r => new Dto.ReputationReason(r.Kind, r.For, r.Against, r.Text)) };
+                    return ToApi(view) with { Reasons = ApiResults.MapAll(view.Reasons, r => new Dto.ReputationReason(r.Kind, r.For, r.Against, r.Text)) };
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.ReputationRate request, CancellationToken ct) =>
                 {
-                    var peerId = request.PeerId is { } named ? Peers.Named(named, "peerId") : null;
+                    var peerId = request.PeerId is { } named ? PeerIdParameter.Normalize(named, "peerId") : null;
                     var rated = await actors.AskAsync<ActorKeys.Reputation, PeersRated>(
                         new ReputationCommands.Rate(peerId, SessionId.FromNullable(request.SessionId), request.RequestId, request.Value),
                         cancellationToken: ct
@@ -33,8 +33,8 @@ internal static class ReputationMethods
         ];
 
     private static Task<ReputationView> GetAsync(PeerActors actors, string peerId, CancellationToken cancellationToken) =>
-        actors.AskAsync<ActorKeys.Reputation, ReputationView>(new ReputationCommands.Get(Peers.Named(peerId, "peerId")), cancellationToken: cancellationToken);
+        actors.AskAsync<ActorKeys.Reputation, ReputationView>(new ReputationCommands.Get(PeerIdParameter.Normalize(peerId, "peerId")), cancellationToken: cancellationToken);
 
-    private static Dto.PeerReputation Of(ReputationView view) =>
-        new(view.PeerId, ApiResults.Score(view.Reputation), ApiResults.Score(view.Weight), view.Quarantined);
+    private static Dto.PeerReputation ToApi(ReputationView view) =>
+        new(view.PeerId, ApiResults.RoundScore(view.Reputation), ApiResults.RoundScore(view.Weight), view.Quarantined);
 }

@@ -4,45 +4,45 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// Scores a tool's result from 0 to 1, for use as a run's reward. In learning, 0 counts against the tool, 1 counts in its favor, and <see cref="Silent"/> has
+/// Scores a tool's result from 0 to 1, for use as a run's reward. In learning, 0 counts against the tool, 1 counts in its favor, and <see cref="Neutral"/> has
 /// no effect.
 /// </summary>
 internal static class ResultScore
 {
     /// <summary>The score for a tool that succeeded without output. Such a tool may still have done its job, for example by sending a message.</summary>
-    public const double Silent = 0.5;
+    public const double Neutral = 0.5;
 
     /// <summary>
-    /// Returns the score that a successful result declares, if any. Otherwise returns 0 if the tool failed or found nothing, <see cref="Silent"/> if it
+    /// Returns the score that a successful result declares, if any. Otherwise returns 0 if the tool failed or found nothing, <see cref="Neutral"/> if it
     /// returned no output, and 1 in all other cases.
     /// </summary>
     /// <param name="ok">Whether the tool call succeeded.</param>
     /// <param name="content">The tool's text output.</param>
     /// <param name="structured">The tool's structured output as JSON text, or null if there is none.</param>
     /// <param name="parameters">The call's parameters as JSON text. Output that only echoes the parameters counts as empty.</param>
-    public static double Of(bool ok, string content, string? structured, string parameters)
+    public static double Compute(bool ok, string content, string? structured, string parameters)
     {
         if (!ok)
         {
             return 0;
         }
 
-        using var said = Parsed(structured ?? content);
-        if (said?.RootElement is not { ValueKind: JsonValueKind.Object or JsonValueKind.Array } result)
+        using var resultJson = ParseOrNull(structured ?? content);
+        if (resultJson?.RootElement is not { ValueKind: JsonValueKind.Object or JsonValueKind.Array } result)
         {
-            return string.IsNullOrWhiteSpace(content) && structured is null ? Silent : 1;
+            return string.IsNullOrWhiteSpace(content) && structured is null ? Neutral : 1;
         }
 
-        using var asked = Parsed(parameters);
-        return OwnOf(result) is { } own ? own
+        using var parametersJson = ParseOrNull(parameters);
+        return GetDeclaredScore(result) is { } declaredScore ? declaredScore
             : result.ValueKind == JsonValueKind.Array ? (result.GetArrayLength() == 0 ? 0 : 1)
-            : !result.EnumerateObject().Any() ? (string.IsNullOrWhiteSpace(content) || content.Trim() == "{}" ? Silent : 1)
-            : new Emptiness(asked).Covers(result) ? 0
+            : !result.EnumerateObject().Any() ? (string.IsNullOrWhiteSpace(content) || content.Trim() == "{}" ? Neutral : 1)
+            : new EmptyResultDetector(parametersJson).IsEmpty(result) ? 0
             : 1;
     }
 
     // With duplicate property names the last one wins, as in most JSON parsers.
-    private static double? OwnOf(JsonElement result) =>
+    private static double? GetDeclaredScore(JsonElement result) =>
         result.ValueKind == JsonValueKind.Object
         && result.TryGetProperty("score", out var value)
         && value.ValueKind == JsonValueKind.Number
@@ -51,7 +51,7 @@ internal static class ResultScore
             ? score
             : null;
 
-    private static JsonDocument? Parsed(string text)
+    private static JsonDocument? ParseOrNull(string text)
     {
         try
         {
@@ -67,9 +67,9 @@ internal static class ResultScore
     /// Detects results that contain only empty collections, plus flags, a status, echoed parameters, or counts that include a 0. For example,
     /// <c>{"results":[]}</c> and <c>{"query":"x","total":0,"page":1,"hits":[]}</c> are empty, but <c>{"text":"…","links":[]}</c> is not.
     /// </summary>
-    private sealed class Emptiness(JsonDocument? parameters)
+    private sealed class EmptyResultDetector(JsonDocument? parameters)
     {
-        private readonly HashSet<string> _asked =
+        private readonly HashSet<string> _parameterValues =
         [
             .. parameters?.RootElement.ValueKind == JsonValueKind.Object ? parameters.RootElement.EnumerateObject().Select(p => p.Value.GetRawText()) : [],
         ];
@@ -77,9 +77,9 @@ internal static class ResultScore
         private int _numbers;
         private int _zeros;
 
-        public bool Covers(JsonElement result) => SaysNothing("", result) && _collections > 0 && (_numbers == 0 || _zeros > 0);
+        public bool IsEmpty(JsonElement result) => HasNoContent("", result) && _collections > 0 && (_numbers == 0 || _zeros > 0);
 
-        private bool SaysNothing(string name, JsonElement value)
+        private bool HasNoContent(string name, JsonElement value)
         {
             switch (value.ValueKind)
             {
@@ -87,13 +87,13 @@ internal static class ResultScore
                     _collections++;
                     return value.GetArrayLength() == 0;
                 case JsonValueKind.Object:
-                    return value.EnumerateObject().All(member => SaysNothing(member.Name, member.Value));
-                case JsonValueKind.Number when !_asked.Contains(value.GetRawText()):
+                    return value.EnumerateObject().All(member => HasNoContent(member.Name, member.Value));
+                case JsonValueKind.Number when !_parameterValues.Contains(value.GetRawText()):
                     _numbers++;
                     _zeros += value.GetRawText() == "0" ? 1 : 0;
                     return true;
                 case JsonValueKind.String:
-                    return name == "status" || value.GetRawText() is var text && (text == "\"\"" || _asked.Contains(text));
+                    return name == "status" || value.GetRawText() is var text && (text == "\"\"" || _parameterValues.Contains(text));
                 default:
                     return true;
             }

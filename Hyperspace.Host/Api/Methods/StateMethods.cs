@@ -15,38 +15,38 @@ internal static class StateMethods
 {
     public static IEnumerable<ApiMethod> All(PeerActors actors, PeerOptions options, ActorSystem system) =>
         [
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.StateBegin request, CancellationToken ct) =>
                 {
                     var max = request.Budget.Max.ToAmount(request.Budget.Currency);
                     var begin = new SessionCommands.Begin(
-                        request.IdempotencyKey is { } key ? new SessionId(SessionIdOf(key)) : system.NewSessionId(),
+                        request.IdempotencyKey is { } key ? new SessionId(DeriveSessionId(key)) : system.NewSessionId(),
                         request.AgentId,
                         max,
                         request.Context.ToText()
                     );
-                    return ApiResults.Of(await actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: ct));
+                    return ApiResults.From(await actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: ct));
                 }
             ),
-            ApiMethod.Of(async (Dto.StateGet request, CancellationToken ct) => ApiResults.Of(await actors.SessionAsync(request.SessionId, ct))),
-            ApiMethod.Of(
+            ApiMethod.Create(async (Dto.StateGet request, CancellationToken ct) => ApiResults.From(await actors.GetSessionAsync(request.SessionId, ct))),
+            ApiMethod.Create(
                 async (Dto.StateList request, CancellationToken ct) =>
                 {
                     var sessions = await Task.Run(() => SessionList.Newest(options, request.Limit), ct);
-                    return (IReadOnlyList<Dto.ListedSession>)await Task.WhenAll(sessions.Select(async id => Listed(await actors.SessionAsync(id.Value, ct))));
+                    return (IReadOnlyList<Dto.ListedSession>)await Task.WhenAll(sessions.Select(async id => ToListedSession(await actors.GetSessionAsync(id.Value, ct))));
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.StateEnd request, CancellationToken ct) =>
                 {
                     var end = new SessionCommands.End(new SessionId(request.SessionId), request.Result.ToText());
-                    return ApiResults.Of(await actors.AskAsync<ActorKeys.Sessions, SessionView>(end, cancellationToken: ct));
+                    return ApiResults.From(await actors.AskAsync<ActorKeys.Sessions, SessionView>(end, cancellationToken: ct));
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.GuardCheck request, CancellationToken ct) =>
                 {
-                    var session = await actors.SessionAsync(request.SessionId, ct);
+                    var session = await actors.GetSessionAsync(request.SessionId, ct);
                     var check = new SessionCommands.Check(
                         new SessionId(request.SessionId),
                         request.Operation,
@@ -58,22 +58,22 @@ internal static class StateMethods
             ),
         ];
 
-    private static Dto.ListedSession Listed(SessionView session) =>
+    private static Dto.ListedSession ToListedSession(SessionView session) =>
         new(
             session.Id.Value,
             session.AgentId,
             session.Status == SessionStatus.Active ? "active" : "ended",
-            ApiResults.Of(session.Budget),
+            ApiResults.From(session.Budget),
             session.StartedAt,
             session.EndedAt,
             session.Trace.Count
         );
 
     /// <summary>Returns a session's current state.</summary>
-    public static Task<SessionView> SessionAsync(this PeerActors actors, string sessionId, CancellationToken cancellationToken) =>
+    public static Task<SessionView> GetSessionAsync(this PeerActors actors, string sessionId, CancellationToken cancellationToken) =>
         actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(new SessionId(sessionId)), cancellationToken: cancellationToken);
 
     /// <summary>Derives a session id from the idempotency key that the session was started with.</summary>
-    public static string SessionIdOf(string idempotencyKey) =>
+    public static string DeriveSessionId(string idempotencyKey) =>
         "ses_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(idempotencyKey)).AsSpan(0, 16));
 }

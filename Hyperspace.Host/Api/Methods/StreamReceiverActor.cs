@@ -10,17 +10,17 @@ internal sealed class StreamReceiverActor : HandlerActor
 {
     /// <param name="tools">The tool registry.</param>
     /// <param name="stream">The stream command to send to the registry.</param>
-    /// <param name="take">Receives the tokens in order while the provider waits for the acknowledgment. Returning false ends the stream.</param>
-    /// <param name="ended">Completed with the stream's final result.</param>
-    public StreamReceiverActor(IActorRef tools, ToolCommands.Stream stream, Func<StreamedTokens, bool> take, TaskCompletionSource<object> ended)
+    /// <param name="onTokens">Receives the tokens in order while the provider waits for the acknowledgment. Returning false ends the stream.</param>
+    /// <param name="completion">Completed with the stream's final result.</param>
+    public StreamReceiverActor(IActorRef tools, ToolCommands.Stream stream, Func<StreamedTokens, bool> onTokens, TaskCompletionSource<object> completion)
     {
         Receive<StreamedTokens>(tokens =>
         {
-            Sender.Tell(take(tokens) ? TokensAcknowledged.Instance : new Refusal(ErrorCodes.RateLimited, "The client stopped accepting tokens."));
+            Sender.Tell(onTokens(tokens) ? TokensAcknowledged.Instance : new Refusal(ErrorCodes.RateLimited, "The client stopped accepting tokens."));
         });
         ReceiveAny(result =>
         {
-            ended.TrySetResult(result);
+            completion.TrySetResult(result);
             Context.Stop(Self);
         });
         tools.Tell(stream);

@@ -20,78 +20,78 @@ internal static class TaskMethods
 {
     // The reply arrives only after an initial search for workers and the budget reservation.
     private static readonly TimeSpan BeginTimeout = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PlanTimeout = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan LongestWait = TimeSpan.FromDays(7);
+    private static readonly TimeSpan MaxWaitDuration = TimeSpan.FromDays(7);
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system) =>
         [
-            ApiMethod.Of((Dto.RecursiveRun request, INotifications? client, CancellationToken ct) => RunAsync(request, client, actors, system, ct)),
-            ApiMethod.Of(
+            ApiMethod.Create((Dto.RecursiveRun request, INotificationSink? client, CancellationToken ct) => RunAsync(request, client, actors, system, ct)),
+            ApiMethod.Create(
                 async (Dto.RecursivePlan request, CancellationToken ct) =>
                 {
                     var planned = await actors.AskAsync<ActorKeys.Tasks, TaskPlanned>(new TaskCommands.Plan(request.Task.GetRawText()), PlanTimeout, ct);
                     return JsonSerializer.Deserialize<Dto.TaskPlan>(planned.Plan, ApiJson.Options)!;
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.RecursiveGet request, CancellationToken ct) =>
                     request.Wait
-                        ? Of(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(new TaskId(request.TaskId)), LongestWait, ct))
-                        : Of(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: ct))
+                        ? ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(new TaskId(request.TaskId)), MaxWaitDuration, ct))
+                        : ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: ct))
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.RecursiveList request, CancellationToken ct) =>
-                    ApiResults.Each(
+                    ApiResults.MapAll(
                         (
                             await actors.AskAsync<ActorKeys.Tasks, TaskList>(
-                                new TaskCommands.List(SessionOf(request.SessionId), request.Before is { } id ? new TaskId(id) : null, request.Limit),
+                                new TaskCommands.List(ToSessionId(request.SessionId), request.Before is { } id ? new TaskId(id) : null, request.Limit),
                                 cancellationToken: ct
                             )
                         ).Tasks,
-                        t => new Dto.ListedTask(t.Id.Value, StatusOf(t.Status), t.TaskType, t.SessionId?.Value, t.StartedAt, t.EndedAt)
+                        t => new Dto.ListedTask(t.Id.Value, FormatStatus(t.Status), t.TaskType, t.SessionId?.Value, t.StartedAt, t.EndedAt)
                     )
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.RecursiveCancel request, CancellationToken ct) =>
-                    Of(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Cancel(new TaskId(request.TaskId)), cancellationToken: ct))
+                    ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Cancel(new TaskId(request.TaskId)), cancellationToken: ct))
             ),
-            ApiMethod.Of(
-                (Dto.RecursiveServe request, INotifications? client, CancellationToken ct) => TaskWorkers.ServeAsync(request, client, actors, system, ct)
+            ApiMethod.Create(
+                (Dto.RecursiveServe request, INotificationSink? client, CancellationToken ct) => TaskWorkers.ServeAsync(request, client, actors, system, ct)
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.RecursiveProgress request, CancellationToken ct) =>
-                    await NoteAsync(actors, new WorkerCommands.ReportProgress(request.TaskId, request.Progress), ct)
+                    await ReportAsync(actors, new WorkerCommands.ReportProgress(request.TaskId, request.Progress), ct)
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.RecursiveComplete request, CancellationToken ct) =>
-                    await NoteAsync(actors, new WorkerCommands.Complete(request.TaskId, request.Output.GetRawText(), null), ct)
+                    await ReportAsync(actors, new WorkerCommands.Complete(request.TaskId, request.Output.GetRawText(), null), ct)
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.RecursiveFail request, CancellationToken ct) =>
-                    await NoteAsync(actors, new WorkerCommands.Complete(request.TaskId, null, request.Error), ct)
+                    await ReportAsync(actors, new WorkerCommands.Complete(request.TaskId, null, request.Error), ct)
             ),
         ];
 
     /// <summary>Converts a task to its API record.</summary>
-    public static Dto.TaskResult Of(TaskView task) =>
+    public static Dto.TaskResult ToApi(TaskView task) =>
         new(
             task.Id.Value,
-            StatusOf(task.Status),
-            JsonOf(task.Output),
+            FormatStatus(task.Status),
+            ParseJson(task.Output),
             task.Error,
             task.Budget.ToDecimal(),
             task.Spent.ToDecimal(),
             task.StartedAt,
             task.EndedAt,
-            ApiResults.Each(task.Steps, step => new Dto.TaskStepResult(
+            ApiResults.MapAll(task.Steps, step => new Dto.TaskStepResult(
                 step.Id,
-                StatusOf(step.Status),
+                FormatStatus(step.Status),
                 step.Work,
                 step.Worker?.Value,
                 step.Attempt,
                 step.Cost.ToDecimal(),
-                JsonOf(step.Output),
+                ParseJson(step.Output),
                 step.Error,
                 step.Progress,
                 step.Subtask?.Value
@@ -100,19 +100,19 @@ internal static class TaskMethods
 
     private static async Task<Dto.TaskResult> RunAsync(
         Dto.RecursiveRun request,
-        INotifications? client,
+        INotificationSink? client,
         PeerActors actors,
         ActorSystem system,
         CancellationToken cancellationToken
     )
     {
-        var currency = request.SessionId is { } id ? (await actors.SessionAsync(id, cancellationToken)).Budget.Max.Currency : Currency.Usdc;
+        var currency = request.SessionId is { } id ? (await actors.GetSessionAsync(id, cancellationToken)).Budget.Max.Currency : Currency.Usdc;
         var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
-        var asked = new TaskRequest(
+        var taskRequest = new TaskRequest(
             request.Task.GetRawText(),
             request.TaskType,
             request.Plan is null ? null : JsonSerializer.Serialize(request.Plan, ApiJson.Options),
-            SessionOf(request.SessionId),
+            ToSessionId(request.SessionId),
             request.Budget?.ToAmount(currency),
             timeout
         )
@@ -120,18 +120,18 @@ internal static class TaskMethods
             IsShared = request.Share,
             Traceparent = TraceContext.Current,
         };
-        var taskId = request.IdempotencyKey is { } key ? new TaskId("task_" + HashOf(key)) : system.NewTaskId();
-        var begun = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, asked), BeginTimeout, cancellationToken);
+        var taskId = request.IdempotencyKey is { } key ? new TaskId("task_" + ComputeHash(key)) : system.NewTaskId();
+        var started = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, taskRequest), BeginTimeout, cancellationToken);
         if (!request.Wait)
         {
-            return Of(begun);
+            return ToApi(started);
         }
 
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
-        var watcher = client is null ? null : system.ActorOf(ActorProps.Create(() => new TaskWatcher(tasks, taskId, client)));
+        var watcher = client is null ? null : system.ActorOf(ActorProps.Create(() => new TaskProgressRelay(tasks, taskId, client)));
         try
         {
-            return Of(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(taskId), timeout + Grace, cancellationToken));
+            return ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(taskId), timeout + TimeoutMargin, cancellationToken));
         }
         finally
         {
@@ -142,16 +142,16 @@ internal static class TaskMethods
         }
     }
 
-    private static async Task<Dto.NotedTask> NoteAsync(PeerActors actors, object report, CancellationToken cancellationToken) =>
+    private static async Task<Dto.NotedTask> ReportAsync(PeerActors actors, object report, CancellationToken cancellationToken) =>
         new((await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken)).WorkId);
 
-    private static SessionId? SessionOf(string? id) => id is null ? null : new SessionId(id);
+    private static SessionId? ToSessionId(string? id) => id is null ? null : new SessionId(id);
 
-    private static string HashOf(string key) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, 16));
+    private static string ComputeHash(string key) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, 16));
 
-    private static string StatusOf(WorkStatus status) => status.ToString().ToLowerInvariant();
+    private static string FormatStatus(WorkStatus status) => status.ToString().ToLowerInvariant();
 
-    private static JsonElement? JsonOf(string? json)
+    private static JsonElement? ParseJson(string? json)
     {
         if (json is null)
         {
@@ -163,11 +163,11 @@ internal static class TaskMethods
     }
 
     /// <summary>Sends progress notifications to a client that is waiting for a task.</summary>
-    private sealed class TaskWatcher : HandlerActor
+    private sealed class TaskProgressRelay : HandlerActor
     {
-        public TaskWatcher(IActorRef tasks, TaskId task, INotifications client)
+        public TaskProgressRelay(IActorRef tasks, TaskId task, INotificationSink client)
         {
-            Receive<TaskView>(view => client.TryNotify(new Dto.TaskProgress(Of(view))));
+            Receive<TaskView>(view => client.TryNotify(new Dto.TaskProgress(ToApi(view))));
             tasks.Tell(new TaskCommands.Watch(task));
         }
     }

@@ -16,7 +16,7 @@ internal static class TaskWorkers
     /// <summary>Registers a client as a worker for a task type. Calling this method again for the same type replaces the earlier settings.</summary>
     public static async Task<Dto.ServedTaskType> ServeAsync(
         Dto.RecursiveServe request,
-        INotifications? client,
+        INotificationSink? client,
         PeerActors actors,
         ActorSystem system,
         CancellationToken cancellationToken
@@ -67,17 +67,17 @@ internal static class TaskWorkers
     /// <summary>Relays tasks of one type to one connected agent.</summary>
     private sealed class WorkerRelay : HandlerActor
     {
-        public WorkerRelay(IActorRef workers, WorkerCommands.Serve serve, INotifications client, TaskCompletionSource<WorkerRegistered> served)
+        public WorkerRelay(IActorRef workers, WorkerCommands.Serve serve, INotificationSink client, TaskCompletionSource<WorkerRegistered> served)
         {
             Receive<WorkerRegistered>(serving => served.TrySetResult(serving));
-            Receive<Refusal>(refusal => served.TrySetException(JsonRpcException.Refused(refusal)));
+            Receive<Refusal>(refusal => served.TrySetException(JsonRpcException.FromRefusal(refusal)));
             Receive<TaskAssigned>(task =>
             {
                 var assigned = new Dto.AssignedTask(
                     task.WorkId,
                     task.TaskType,
                     task.Message,
-                    ApiResults.Stored(task.Data),
+                    ApiResults.ToJsonElement(task.Data),
                     task.SessionId.Value,
                     task.Traceparent
                 );

@@ -16,18 +16,18 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>tool.*</c> and <c>bridge.*</c> API methods.</summary>
 internal static class ToolMethods
 {
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan CommandStart = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan HttpStart = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StdioStartTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan HttpStartTimeout = TimeSpan.FromMinutes(1);
 
     private static readonly Dictionary<string, string> None = [];
 
     // Store a provider's settings as they were passed, without nulls for omitted fields.
-    private static readonly JsonSerializerOptions Stored = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+    private static readonly JsonSerializerOptions ProviderJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system) =>
         [
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.ToolRegister request, CancellationToken ct) =>
                 {
                     var definition = new ToolDefinition(
@@ -38,18 +38,18 @@ internal static class ToolMethods
                         (request.Price ?? 0).ToAmount(request.Currency),
                         request.PerTokens
                     );
-                    var provider = new ToolProvider(request.Provider.Type, JsonSerializer.Serialize(request.Provider, Stored));
+                    var provider = new ToolProvider(request.Provider.Type, JsonSerializer.Serialize(request.Provider, ProviderJsonOptions));
                     var register = new ToolCommands.Register(definition, provider) { IsPriceOmitted = request.Price is null };
                     return new Dto.ToolName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(register, cancellationToken: ct)).ToolId);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.ToolUnregister request, CancellationToken ct) =>
                     new Dto.ToolName(
                         (await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(request.Name), cancellationToken: ct)).ToolId
                     )
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.ToolPrice request, CancellationToken ct) =>
                 {
                     var currency = request.Currency is { } code ? Currency.Parse(code) : (Currency?)null;
@@ -57,11 +57,11 @@ internal static class ToolMethods
                     return new Dto.ToolName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(change, cancellationToken: ct)).ToolId);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.ToolList _, CancellationToken ct) =>
-                    ApiResults.Each((await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools, ApiResults.Of)
+                    ApiResults.MapAll((await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools, ApiResults.From)
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.ToolDiscover request, CancellationToken ct) =>
                 {
                     var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
@@ -76,20 +76,20 @@ internal static class ToolMethods
                     {
                         MinScore = request.MinScore,
                     };
-                    var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, timeout + Grace, ct);
-                    var tools = ApiResults.Each(found.Tools, ApiResults.Of);
+                    var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, timeout + TimeoutMargin, ct);
+                    var tools = ApiResults.MapAll(found.Tools, ApiResults.From);
                     return request.Explain
                         ? new Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>(
                             new Dto.Discovery(
                                 tools,
                                 found.Reason,
-                                ApiResults.Each(found.Tiers, t => new Dto.DiscoveryTier(t.Name, t.Found, ApiResults.Milliseconds(t.Duration)))
+                                ApiResults.MapAll(found.Tiers, t => new Dto.DiscoveryTier(t.Name, t.Found, ApiResults.ToMilliseconds(t.Duration)))
                             )
                         )
                         : new Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>(tools);
                 }
             ),
-            ApiMethod.Of(
+            ApiMethod.Create(
                 async (Dto.ToolInvoke request, CancellationToken ct) =>
                 {
                     var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
@@ -97,16 +97,16 @@ internal static class ToolMethods
                     {
                         IdempotencyKey = request.IdempotencyKey,
                         Traceparent = TraceContext.Current,
-                        Folder = FolderOf(request.Folder),
-                        MaxPrice = request.MaxPrice is { } most
-                            ? new ToolPrice(most.ToAmount((await actors.SessionAsync(request.SessionId, ct)).Budget.Max.Currency))
+                        Folder = ValidateFolder(request.Folder),
+                        MaxPrice = request.MaxPrice is { } maxPrice
+                            ? new ToolPrice(maxPrice.ToAmount((await actors.GetSessionAsync(request.SessionId, ct)).Budget.Max.Currency))
                             : null,
                     };
-                    return ApiResults.Of(await actors.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + Grace, ct), invoke.Params);
+                    return ApiResults.From(await actors.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + TimeoutMargin, ct), invoke.Params);
                 }
             ),
-            ApiMethod.Of((Dto.ToolStream request, INotifications? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)),
-            ApiMethod.Of(
+            ApiMethod.Create((Dto.ToolStream request, INotificationSink? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)),
+            ApiMethod.Create(
                 async (Dto.BridgeRegisterMcpServer request, CancellationToken ct) =>
                 {
                     var isCommand = request.Url.StartsWith("stdio:", StringComparison.OrdinalIgnoreCase);
@@ -124,10 +124,10 @@ internal static class ToolMethods
                         IsStateless = request.Stateless,
                         StartTimeout =
                             request.StartTimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms)
-                            : isCommand ? CommandStart
-                            : HttpStart,
+                            : isCommand ? StdioStartTimeout
+                            : HttpStartTimeout,
                     };
-                    var registered = await actors.AskAsync<ActorKeys.Tools, McpServerRegistered>(command, command.StartTimeout + Grace + Grace, ct);
+                    var registered = await actors.AskAsync<ActorKeys.Tools, McpServerRegistered>(command, command.StartTimeout + TimeoutMargin + TimeoutMargin, ct);
                     return new Dto.BridgedTools(
                         registered.ToolIds,
                         registered.Skipped,
@@ -143,7 +143,7 @@ internal static class ToolMethods
         ];
 
     // Clients send their working folder with every call. Tools that read files check whether this peer can access it.
-    private static string? FolderOf(string? folder) =>
+    private static string? ValidateFolder(string? folder) =>
         folder is null ? null
         : Path.IsPathFullyQualified(folder) ? Path.TrimEndingDirectorySeparator(folder)
         : throw JsonRpcException.BadParams($"'folder' must be an absolute path, but was '{folder}'.");

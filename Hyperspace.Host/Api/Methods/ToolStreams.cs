@@ -14,8 +14,8 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>tool.stream</c> API method.</summary>
 internal static class ToolStreams
 {
-    private const int MaxGatheredCharacters = 1024 * 1024;
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+    private const int MaxBufferedCharacters = 1024 * 1024;
+    private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// Runs a streaming tool call. Tokens are sent to the client as notifications, or buffered into the result if the connection does not support
@@ -23,21 +23,21 @@ internal static class ToolStreams
     /// </summary>
     public static async Task<Dto.StreamResult> ServeAsync(
         Dto.ToolStream request,
-        INotifications? client,
+        INotificationSink? client,
         PeerActors actors,
         ActorSystem system,
         CancellationToken cancellationToken
     )
     {
-        var stream = CommandOf(request, (await actors.SessionAsync(request.SessionId, cancellationToken)).Budget.Max.Currency);
+        var stream = CreateCommand(request, (await actors.GetSessionAsync(request.SessionId, cancellationToken)).Budget.Max.Currency);
         var (text, total) = (new StringBuilder(), 0L);
         var ended = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
         var tools = await actors.GetAsync<ActorKeys.Tools>(cancellationToken);
-        Func<StreamedTokens, bool> take = Take;
-        var receiver = system.ActorOf(ActorProps.Create(() => new StreamReceiverActor(tools, stream, take, ended)));
+        Func<StreamedTokens, bool> onTokens = OnTokens;
+        var receiver = system.ActorOf(ActorProps.Create(() => new StreamReceiverActor(tools, stream, onTokens, ended)));
         try
         {
-            return await ended.Task.WaitAsync(stream.Timeout + Grace, cancellationToken) switch
+            return await ended.Task.WaitAsync(stream.Timeout + TimeoutMargin, cancellationToken) switch
             {
                 InvocationResult result => new Dto.StreamResult(
                     result.Ok,
@@ -46,9 +46,9 @@ internal static class ToolStreams
                     result.Duration.TotalMilliseconds,
                     result.Cost.ToDecimal(),
                     total,
-                    ApiResults.Of(result.Receipt)
+                    ApiResults.From(result.Receipt)
                 ),
-                Refusal refusal => throw JsonRpcException.Refused(refusal),
+                Refusal refusal => throw JsonRpcException.FromRefusal(refusal),
                 var other => throw new InvalidOperationException($"Unexpected stream result type: {other.GetType().Name}."),
             };
         }
@@ -62,7 +62,7 @@ internal static class ToolStreams
         }
 
         // Paid tokens must not be dropped, so end the stream if the client reads too slowly.
-        bool Take(StreamedTokens tokens)
+        bool OnTokens(StreamedTokens tokens)
         {
             if (cancellationToken.IsCancellationRequested)
             {
@@ -76,11 +76,11 @@ internal static class ToolStreams
             }
 
             text.AppendJoin("", tokens.Texts);
-            return text.Length <= MaxGatheredCharacters;
+            return text.Length <= MaxBufferedCharacters;
         }
     }
 
-    private static ToolCommands.Stream CommandOf(Dto.ToolStream request, Contracts.Money.Currency currency)
+    private static ToolCommands.Stream CreateCommand(Dto.ToolStream request, Contracts.Money.Currency currency)
     {
         var perVoucher = request.TokensPerVoucher ?? Math.Max(1, request.TokensAhead / 2);
         if (perVoucher > request.TokensAhead)
@@ -102,8 +102,8 @@ internal static class ToolStreams
 
             // A default token count would only guess at the unit of the price.
             MaxPrice =
-                request.MaxPrice is not { } most ? null
-                : request.PerTokens is { } tokens ? new ToolPrice(most.ToAmount(currency), tokens)
+                request.MaxPrice is not { } maxPrice ? null
+                : request.PerTokens is { } tokens ? new ToolPrice(maxPrice.ToAmount(currency), tokens)
                 : throw JsonRpcException.BadParams("'perTokens' is required with 'maxPrice'. Pass the number of tokens that the price applies to, as returned by tool.discover."),
         };
     }

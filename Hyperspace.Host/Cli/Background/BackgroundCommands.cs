@@ -9,13 +9,13 @@ namespace Hyperspace.Host.Cli.Background;
 /// <summary>The <c>stop</c>, <c>logs</c> and <c>connect</c> commands for a peer that runs in the background.</summary>
 internal static class BackgroundCommands
 {
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(30);
 
     public static IEnumerable<Command> All() => [Stop(), Logs(), Connect()];
 
     private static Command Stop() =>
-        new Command("stop", "Stop the peer gracefully.").Does(
+        new Command("stop", "Stop the peer gracefully.").WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
@@ -32,13 +32,13 @@ internal static class BackgroundCommands
                 }
 
                 // The peer deletes the URL file as the last step of its shutdown.
-                using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-                limit.CancelAfter(StopTimeout);
+                using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+                timeout.CancelAfter(StopTimeout);
                 try
                 {
                     while (File.Exists(Path.Combine(data, PeerLocation.UrlFileName)))
                     {
-                        await Task.Delay(Look, limit.Token);
+                        await Task.Delay(PollInterval, timeout.Token);
                     }
                 }
                 catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -59,7 +59,7 @@ internal static class BackgroundCommands
     {
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new lines as they are logged." };
         var lines = new Option<int>("--lines", "-n") { Description = "The number of lines to show from the end of the log.", DefaultValueFactory = _ => 100 };
-        return new Command("logs", "Show the background peer's log.") { follow, lines }.Does(
+        return new Command("logs", "Show the background peer's log.") { follow, lines }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var path = Path.Combine(parsed.GetValue(CommonOptions.Data)!.FullName, BackgroundFiles.LogFileName);
@@ -88,7 +88,7 @@ internal static class BackgroundCommands
                 while (parsed.GetValue(follow))
                 {
                     Console.Out.Write(await reader.ReadToEndAsync(cancellationToken));
-                    await Task.Delay(Look, cancellationToken);
+                    await Task.Delay(PollInterval, cancellationToken);
                 }
 
                 return 0;
@@ -99,7 +99,7 @@ internal static class BackgroundCommands
     private static Command Connect()
     {
         var address = new Argument<string>("MULTIADDR") { Description = "The other peer's address, as shown under 'listen' by 'hyperspace status' on that peer." };
-        return new Command("connect", "Connect to another peer and save its address.") { address }.Asks(
+        return new Command("connect", "Connect to another peer and save its address.") { address }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("node.connect", new() { ["multiaddr"] = parsed.GetValue(address) }, ct),
             result => Console.Out.WriteLine($"Connected to {result!["peerId"]}.")
         );

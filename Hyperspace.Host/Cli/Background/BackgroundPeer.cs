@@ -20,13 +20,13 @@ namespace Hyperspace.Host.Cli.Background;
 internal static partial class BackgroundPeer
 {
     // Options that apply to a single start and are not saved.
-    private static readonly string[] OfOneStart = ["--detach", "-d", "--json", "--stop-with-stdin"];
+    private static readonly string[] TransientOptions = ["--detach", "-d", "--json", "--stop-with-stdin"];
 
     /// <summary>The environment variable that makes the background peer detach from its parent's terminal session.</summary>
-    private const string Variable = "HYPERSPACE_BACKGROUND";
+    private const string BackgroundVariable = "HYPERSPACE_BACKGROUND";
 
-    private static readonly TimeSpan LongestAnswer = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
     /// Starts a background peer and waits until its API is ready. Returns false if another peer is running, starting or stopping in the data directory.
@@ -43,18 +43,18 @@ internal static partial class BackgroundPeer
     /// clients find it through the data directory.
     /// </summary>
     /// <inheritdoc cref="StartAsync(string, IEnumerable{string}, CancellationToken)"/>
-    public static Task<bool> StartAgainAsync(string dataDirectory, CancellationToken cancellationToken)
+    public static Task<bool> StartWithSavedOptionsAsync(string dataDirectory, CancellationToken cancellationToken)
     {
         var file = ConfigurationFile.Read(dataDirectory);
         string? Configured(string variable) =>
             Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set
                 ? set
-                : file.Text(variable["HYPERSPACE_".Length..].ToLowerInvariant().Replace('_', '-'));
-        return StartAsync(dataDirectory, LastOptions(dataDirectory), PortsInstead(Configured, IsFree), cancellationToken);
+                : file.GetString(variable["HYPERSPACE_".Length..].ToLowerInvariant().Replace('_', '-'));
+        return StartAsync(dataDirectory, ReadSavedOptions(dataDirectory), GetPortOverrides(Configured, IsPortFree), cancellationToken);
     }
 
     /// <summary>Returns the options that the data directory's peer was last started with, or an empty list if it was never started.</summary>
-    public static IReadOnlyList<string> LastOptions(string dataDirectory)
+    public static IReadOnlyList<string> ReadSavedOptions(string dataDirectory)
     {
         var file = Path.Combine(dataDirectory, BackgroundFiles.ArgumentsFileName);
         return File.Exists(file) ? JsonSerializer.Deserialize<string[]>(File.ReadAllText(file))! : [];
@@ -68,14 +68,14 @@ internal static partial class BackgroundPeer
     /// Returns a variable's value from the environment or the configuration file. Variables that are already set are not overridden.
     /// </param>
     /// <param name="isFree">Returns whether a port is free on an address.</param>
-    internal static IReadOnlyDictionary<string, string> PortsInstead(Func<string, string?> variable, Func<IPAddress, int, bool> isFree) =>
+    internal static IReadOnlyDictionary<string, string> GetPortOverrides(Func<string, string?> variable, Func<IPAddress, int, bool> isFree) =>
         new[]
         {
             (Name: "HYPERSPACE_API_PORT", Free: "0", Address: IPAddress.Loopback, Port: PeerOptions.DefaultApiPort),
             (Name: "HYPERSPACE_LISTEN", Free: "/ip4/0.0.0.0/tcp/0", Address: IPAddress.Any, Port: PeerOptions.DefaultPort),
         }
-            .Where(usual => string.IsNullOrEmpty(variable(usual.Name)) && !isFree(usual.Address, usual.Port))
-            .ToDictionary(usual => usual.Name, usual => usual.Free);
+            .Where(defaultPort => string.IsNullOrEmpty(variable(defaultPort.Name)) && !isFree(defaultPort.Address, defaultPort.Port))
+            .ToDictionary(defaultPort => defaultPort.Name, defaultPort => defaultPort.Free);
 
     private static async Task<bool> StartAsync(
         string dataDirectory,
@@ -85,7 +85,7 @@ internal static partial class BackgroundPeer
     )
     {
         PrivateFiles.CreateDirectory(dataDirectory);
-        if (await AnswersAsync(dataDirectory, cancellationToken))
+        if (await IsReadyAsync(dataDirectory, cancellationToken))
         {
             return false;
         }
@@ -96,24 +96,24 @@ internal static partial class BackgroundPeer
 
         // A killed peer leaves a stale URL file. The new peer rewrites the file when it is ready.
         var url = new FileInfo(Path.Combine(dataDirectory, PeerLocation.UrlFileName));
-        var before = WrittenAt(url);
-        var start = InBackground(["start", .. arguments], dataDirectory, log);
+        var before = GetLastWriteTime(url);
+        var start = CreateStartInfo(["start", .. arguments], dataDirectory, log);
         foreach (var (name, value) in environment)
         {
             start.Environment[name] = value;
         }
 
         using var process = System.Diagnostics.Process.Start(start)!;
-        while (WrittenAt(url) is not { } written || written == before)
+        while (GetLastWriteTime(url) is not { } written || written == before)
         {
             if (process.HasExited)
             {
                 return process.ExitCode == DataDirectoryLock.ExitCode
                     ? false
-                    : throw new CommandException($"The peer failed to start: {LastLineOf(log)} (full log: {log})");
+                    : throw new CommandException($"The peer failed to start: {ReadLastLine(log)} (full log: {log})");
             }
 
-            await Task.Delay(Look, cancellationToken);
+            await Task.Delay(PollInterval, cancellationToken);
         }
 
         return true;
@@ -122,34 +122,34 @@ internal static partial class BackgroundPeer
     /// <summary>Saves a peer's start options so that it can be started again with the same options.</summary>
     /// <param name="dataDirectory">The data directory.</param>
     /// <param name="arguments">The command-line arguments that followed <c>start</c>.</param>
-    public static void Remember(string dataDirectory, IReadOnlyList<string> arguments)
+    public static void SaveOptions(string dataDirectory, IReadOnlyList<string> arguments)
     {
-        var kept = new List<string>();
+        var saved = new List<string>();
         for (var i = 0; i < arguments.Count; i++)
         {
             if (arguments[i] == "--data")
             {
                 i++;
             }
-            else if (!OfOneStart.Contains(arguments[i]) && !arguments[i].StartsWith("--data=", StringComparison.Ordinal))
+            else if (!TransientOptions.Contains(arguments[i]) && !arguments[i].StartsWith("--data=", StringComparison.Ordinal))
             {
-                kept.Add(arguments[i]);
+                saved.Add(arguments[i]);
             }
         }
 
         // The arguments may contain a password.
         PrivateFiles.Write(
             Path.Combine(dataDirectory, BackgroundFiles.ArgumentsFileName),
-            Encoding.UTF8.GetBytes(new JsonArray([.. kept.Select(argument => (JsonNode?)argument)]).ToJsonString())
+            Encoding.UTF8.GetBytes(new JsonArray([.. saved.Select(argument => (JsonNode?)argument)]).ToJsonString())
         );
     }
 
     /// <summary>
     /// Detaches a background peer from its terminal session so that closing the terminal does not stop it. Every peer calls this method at startup.
     /// </summary>
-    public static void LeaveSession()
+    public static void DetachFromTerminal()
     {
-        if (Environment.GetEnvironmentVariable(Variable) is not null && !OperatingSystem.IsWindows())
+        if (Environment.GetEnvironmentVariable(BackgroundVariable) is not null && !OperatingSystem.IsWindows())
         {
             // setsid fails only for a process group leader, which is already in its own session.
             _ = SetSession();
@@ -159,22 +159,22 @@ internal static partial class BackgroundPeer
     /// <summary>
     /// Creates the start info for a background peer. A shell appends the peer's output to the log, because .NET cannot redirect a child's output to a file.
     /// </summary>
-    private static ProcessStartInfo InBackground(IReadOnlyList<string> arguments, string dataDirectory, string log)
+    private static ProcessStartInfo CreateStartInfo(IReadOnlyList<string> arguments, string dataDirectory, string log)
     {
-        var (file, first) = SelfProcess.Command();
+        var (file, first) = SelfProcess.GetCommand();
         var start = OperatingSystem.IsWindows()
             ? new ProcessStartInfo("cmd.exe", ["/c", .. (string[])[file, .. first, .. arguments], ">>", log, "2>&1"]) { CreateNoWindow = true }
             : new ProcessStartInfo("/bin/sh", ["-c", "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1 </dev/null", "sh", log, file, .. first, .. arguments]);
-        start.Environment[Variable] = "1";
+        start.Environment[BackgroundVariable] = "1";
         start.Environment["HYPERSPACE_DATA"] = dataDirectory;
         return start;
     }
 
-    private static async Task<bool> AnswersAsync(string dataDirectory, CancellationToken cancellationToken)
+    private static async Task<bool> IsReadyAsync(string dataDirectory, CancellationToken cancellationToken)
     {
         try
         {
-            using var http = new HttpClient { Timeout = LongestAnswer };
+            using var http = new HttpClient { Timeout = ProbeTimeout };
             return PeerLocation.Read(dataDirectory) is { } peer && (await http.GetAsync(new Uri(peer.Url, "readyz"), cancellationToken)).IsSuccessStatusCode;
         }
         catch (Exception e)
@@ -185,7 +185,7 @@ internal static partial class BackgroundPeer
         }
     }
 
-    private static bool IsFree(IPAddress address, int port)
+    private static bool IsPortFree(IPAddress address, int port)
     {
         try
         {
@@ -199,13 +199,13 @@ internal static partial class BackgroundPeer
         }
     }
 
-    private static DateTime? WrittenAt(FileInfo file)
+    private static DateTime? GetLastWriteTime(FileInfo file)
     {
         file.Refresh();
         return file.Exists ? file.LastWriteTimeUtc : null;
     }
 
-    private static string LastLineOf(string log) =>
+    private static string ReadLastLine(string log) =>
         File.Exists(log) ? File.ReadLines(log).LastOrDefault(line => line.Length > 0) ?? "no output" : "no output";
 
     [LibraryImport("libc", EntryPoint = "setsid", SetLastError = true)]

@@ -24,10 +24,10 @@ internal static class Backup
 {
     private const int Version = 1;
     private const string ManifestName = "backup.json";
-    private const string Identity = "identity.key";
+    private const string IdentityFileName = "identity.key";
     private static readonly string[] Files =
     [
-        Identity,
+        IdentityFileName,
         "wallet.key",
         "identity.binding",
         "memory.key",
@@ -35,34 +35,34 @@ internal static class Backup
         "chains.json",
         "config.json",
         "challenge-key",
-        RemoteClients.CertificateFile,
-        RemoteClients.ClientsFile,
+        RemoteClientAllowlist.CertificateFile,
+        RemoteClientAllowlist.ClientsFile,
         DatabaseOptions.MarkerFileName,
         "webhooks.json",
         "peers",
     ];
 
     /// <summary>The folder that stores Agent Protocol threads, one file per thread.</summary>
-    private const string Threads = "threads/";
-    private const string Copies = ".backup-";
+    private const string ThreadsFolder = "threads/";
+    private const string SnapshotFolderPrefix = ".backup-";
     private static readonly string[] Databases = ["prices.db", "matrix.db", "learning.db", "memory.db", "journal.db", "payments.db"];
 
     /// <summary>Writes a backup of a data directory. The peer may be running.</summary>
     /// <param name="dataDirectory">The data directory to back up.</param>
     /// <param name="archive">The stream to write the archive to. The stream does not need to be seekable.</param>
-    /// <param name="tell">A callback that receives each file's name and size in bytes before the file is copied.</param>
+    /// <param name="onProgress">A callback that receives each file's name and size in bytes before the file is copied.</param>
     /// <param name="cancellationToken">A token that cancels the backup.</param>
     /// <exception cref="CommandException">The directory contains no peer, or its data cannot be read.</exception>
-    public static async Task<BackupManifest> WriteAsync(string dataDirectory, Stream archive, Action<string, long> tell, CancellationToken cancellationToken)
+    public static async Task<BackupManifest> WriteAsync(string dataDirectory, Stream archive, Action<string, long> onProgress, CancellationToken cancellationToken)
     {
-        if (!File.Exists(Path.Combine(dataDirectory, Identity)))
+        if (!File.Exists(Path.Combine(dataDirectory, IdentityFileName)))
         {
             throw new CommandException($"No peer found in {dataDirectory}. Specify the peer's data directory with --data.");
         }
 
-        var manifest = new BackupManifest(Version, PeerOf(dataDirectory), TimeProvider.System.GetUtcNow());
-        DeleteAbandoned(dataDirectory);
-        var copies = Directory.CreateDirectory(Path.Combine(dataDirectory, $"{Copies}{Guid.NewGuid():N}"));
+        var manifest = new BackupManifest(Version, GetPeerId(dataDirectory), TimeProvider.System.GetUtcNow());
+        DeleteAbandonedSnapshots(dataDirectory);
+        var snapshotFolder = Directory.CreateDirectory(Path.Combine(dataDirectory, $"{SnapshotFolderPrefix}{Guid.NewGuid():N}"));
         try
         {
             await using var zip = await ZipArchive.CreateAsync(archive, ZipArchiveMode.Create, leaveOpen: true, null, cancellationToken);
@@ -71,13 +71,13 @@ internal static class Backup
                 await JsonSerializer.SerializeAsync(entry, manifest, JsonSerializerOptions.Web, cancellationToken);
             }
 
-            var threads = new DirectoryInfo(Path.Combine(dataDirectory, Threads));
-            string[] names = [.. Files, .. threads.Exists ? threads.EnumerateFiles().Select(file => Threads + file.Name) : [], .. Databases];
+            var threads = new DirectoryInfo(Path.Combine(dataDirectory, ThreadsFolder));
+            string[] names = [.. Files, .. threads.Exists ? threads.EnumerateFiles().Select(file => ThreadsFolder + file.Name) : [], .. Databases];
             foreach (var name in names.Where(name => File.Exists(Path.Combine(dataDirectory, name))))
             {
                 var file = new FileInfo(Path.Combine(dataDirectory, name));
-                tell(name, file.Length);
-                var source = Databases.Contains(name) ? await Task.Run(() => CopyOf(file.FullName, copies.FullName), cancellationToken) : file.FullName;
+                onProgress(name, file.Length);
+                var source = Databases.Contains(name) ? await Task.Run(() => SnapshotDatabase(file.FullName, snapshotFolder.FullName), cancellationToken) : file.FullName;
                 await using var from = File.OpenRead(source);
                 await using var entry = await zip.CreateEntry(name, CompressionLevel.Fastest).OpenAsync(cancellationToken);
                 await from.CopyToAsync(entry, cancellationToken);
@@ -95,35 +95,35 @@ internal static class Backup
         }
         finally
         {
-            copies.Delete(recursive: true);
+            snapshotFolder.Delete(recursive: true);
         }
     }
 
     /// <summary>Restores a backup into a data directory.</summary>
     /// <param name="archive">The stream to read the archive from. The stream must be seekable.</param>
     /// <param name="dataDirectory">The target directory, which must be empty or not exist.</param>
-    /// <param name="tell">A callback that receives each file's name and size in bytes before the file is written.</param>
+    /// <param name="onProgress">A callback that receives each file's name and size in bytes before the file is written.</param>
     /// <param name="cancellationToken">A token that cancels the restore and leaves the directory unchanged.</param>
     /// <exception cref="CommandException">The directory is in use or not empty, or the archive is not a valid backup.</exception>
-    public static async Task<BackupManifest> RestoreAsync(Stream archive, string dataDirectory, Action<string, long> tell, CancellationToken cancellationToken)
+    public static async Task<BackupManifest> RestoreAsync(Stream archive, string dataDirectory, Action<string, long> onProgress, CancellationToken cancellationToken)
     {
-        using var target = new UnfilledDirectory(dataDirectory, [.. Files, .. Databases, Path.TrimEndingDirectorySeparator(Threads)]);
+        using var target = new RestoreDirectory(dataDirectory, [.. Files, .. Databases, Path.TrimEndingDirectorySeparator(ThreadsFolder)]);
         try
         {
             await using var zip = await ZipArchive.CreateAsync(archive, ZipArchiveMode.Read, leaveOpen: true, null, cancellationToken);
             var manifest = await ReadManifestAsync(zip, cancellationToken);
-            foreach (var entry in zip.Entries.Where(entry => IsKnown(entry.FullName)))
+            foreach (var entry in zip.Entries.Where(entry => IsAllowedEntry(entry.FullName)))
             {
-                tell(entry.FullName, entry.Length);
-                await ExtractAsync(entry, Path.Combine(target.Folder, entry.FullName), cancellationToken);
+                onProgress(entry.FullName, entry.Length);
+                await ExtractAsync(entry, Path.Combine(target.StagingFolder, entry.FullName), cancellationToken);
             }
 
-            if (!File.Exists(Path.Combine(target.Folder, Identity)) || PeerOf(target.Folder) != manifest.PeerId)
+            if (!File.Exists(Path.Combine(target.StagingFolder, IdentityFileName)) || GetPeerId(target.StagingFolder) != manifest.PeerId)
             {
                 throw new CommandException("The keys in the backup do not match the peer ID in its manifest. Use another backup.");
             }
 
-            target.Fill();
+            target.Commit();
             return manifest;
         }
         catch (Exception e) when (e is InvalidDataException or JsonException)
@@ -133,13 +133,13 @@ internal static class Backup
     }
 
     // Prevents path traversal: a thread file is only ever extracted into the threads folder.
-    private static bool IsKnown(string name) =>
+    private static bool IsAllowedEntry(string name) =>
         Files.Contains(name)
         || Databases.Contains(name)
         || (
-            name.StartsWith(Threads, StringComparison.Ordinal)
+            name.StartsWith(ThreadsFolder, StringComparison.Ordinal)
             && Path.GetFileName(name) is { Length: > 0 } file
-            && name == Threads + file
+            && name == ThreadsFolder + file
             && !name.Contains('\\')
         );
 
@@ -148,7 +148,7 @@ internal static class Backup
         await using var entry = await (zip.GetEntry(ManifestName) ?? throw new InvalidDataException($"{ManifestName} is missing.")).OpenAsync(cancellationToken);
         return await JsonSerializer.DeserializeAsync<BackupManifest>(entry, JsonSerializerOptions.Web, cancellationToken) switch
         {
-            { Version: Version, PeerId: not null } known => known,
+            { Version: Version, PeerId: not null } manifest => manifest,
             { Version: > Version } newer => throw new InvalidDataException($"format version {newer.Version} requires a newer version of Hyperspace."),
             _ => throw new InvalidDataException($"{ManifestName} is corrupt."),
         };
@@ -165,18 +165,18 @@ internal static class Backup
     }
 
     /// <summary>Deletes snapshot folders that killed backups left behind more than a day ago.</summary>
-    private static void DeleteAbandoned(string dataDirectory)
+    private static void DeleteAbandonedSnapshots(string dataDirectory)
     {
         foreach (
-            var left in new DirectoryInfo(dataDirectory).EnumerateDirectories(Copies + "*").Where(left => left.CreationTimeUtc < DateTime.UtcNow.AddDays(-1))
+            var folder in new DirectoryInfo(dataDirectory).EnumerateDirectories(SnapshotFolderPrefix + "*").Where(folder => folder.CreationTimeUtc < DateTime.UtcNow.AddDays(-1))
         )
         {
-            left.Delete(recursive: true);
+            folder.Delete(recursive: true);
         }
     }
 
     /// <summary>Creates a single-file snapshot of a database and returns its path.</summary>
-    private static string CopyOf(string database, string folder)
+    private static string SnapshotDatabase(string database, string folder)
     {
         var copy = Path.Combine(folder, Path.GetFileName(database));
         PrivateFiles.Touch(copy);
@@ -203,7 +203,7 @@ internal static class Backup
         return connection;
     }
 
-    private static string PeerOf(string dataDirectory)
+    private static string GetPeerId(string dataDirectory)
     {
         try
         {

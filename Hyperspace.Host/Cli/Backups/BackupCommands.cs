@@ -14,37 +14,37 @@ internal static class BackupCommands
 
     private const long Megabyte = 1_000_000;
 
-    public static IEnumerable<Command> All() => [Write(), Restore()];
+    public static IEnumerable<Command> All() => [CreateBackupCommand(), CreateRestoreCommand()];
 
-    private static Command Write()
+    private static Command CreateBackupCommand()
     {
         var file = new Argument<string>("FILE")
         {
             Description = "The archive to create; must not exist. Use - to write to standard output, for example to pipe into an encryption tool.",
         };
-        return new Command("backup", "Back up a peer's keys, settings and databases to one file. The peer can keep running.") { file }.Does(
+        return new Command("backup", "Back up a peer's keys, settings and databases to one file. The peer can keep running.") { file }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var (data, target) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
                 if (target == Pipe)
                 {
                     await using var output = Console.OpenStandardOutput();
-                    await Backup.WriteAsync(data, output, Tell, cancellationToken);
+                    await Backup.WriteAsync(data, output, ReportProgress, cancellationToken);
                     return 0;
                 }
 
                 // Write to a temporary file and rename it, so that the target is never a partial archive.
-                var unfinished = Path.GetFullPath(target) + ".unfinished";
+                var temporaryPath = Path.GetFullPath(target) + ".unfinished";
                 BackupManifest manifest;
                 try
                 {
-                    await using (var archive = new FileStream(unfinished, OwnerOnly()))
+                    await using (var archive = new FileStream(temporaryPath, CreateOwnerOnlyOptions()))
                     {
-                        manifest = await Backup.WriteAsync(data, archive, Tell, cancellationToken);
+                        manifest = await Backup.WriteAsync(data, archive, ReportProgress, cancellationToken);
                         archive.Flush(flushToDisk: true);
                     }
 
-                    File.Move(unfinished, target, overwrite: false);
+                    File.Move(temporaryPath, target, overwrite: false);
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
@@ -52,17 +52,17 @@ internal static class BackupCommands
                 }
                 finally
                 {
-                    if (File.Exists(unfinished))
+                    if (File.Exists(temporaryPath))
                     {
-                        File.Delete(unfinished);
+                        File.Delete(temporaryPath);
                     }
                 }
 
-                Done(
+                PrintResult(
                     parsed,
                     manifest,
                     target,
-                    $"Wrote {target}, a backup of {manifest.PeerId}{JournalsElsewhere(data)}. "
+                    $"Wrote {target}, a backup of {manifest.PeerId}{DescribeExternalJournals(data)}. "
                         + $"The file contains the keys to the peer's funds and is readable only by you. Keep every copy private."
                 );
                 return 0;
@@ -70,18 +70,18 @@ internal static class BackupCommands
         );
     }
 
-    private static Command Restore()
+    private static Command CreateRestoreCommand()
     {
         var file = new Argument<string>("FILE") { Description = "The archive to restore. Use - to read from standard input." };
-        return new Command("restore", "Restore a peer's data directory from a backup.") { file }.Does(
+        return new Command("restore", "Restore a peer's data directory from a backup.") { file }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var (data, source) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
                 try
                 {
-                    await using var archive = source == Pipe ? await BufferAsync(cancellationToken) : File.OpenRead(source);
-                    var manifest = await Backup.RestoreAsync(archive, data, Tell, cancellationToken);
-                    Done(
+                    await using var archive = source == Pipe ? await BufferStandardInputAsync(cancellationToken) : File.OpenRead(source);
+                    var manifest = await Backup.RestoreAsync(archive, data, ReportProgress, cancellationToken);
+                    PrintResult(
                         parsed,
                         manifest,
                         source,
@@ -98,13 +98,13 @@ internal static class BackupCommands
         );
     }
 
-    private static string JournalsElsewhere(string dataDirectory)
+    private static string DescribeExternalJournals(string dataDirectory)
     {
         var mark = Path.Combine(dataDirectory, DatabaseOptions.MarkerFileName);
         return File.Exists(mark) ? $" that excludes its journals and therefore its payment records (back up {File.ReadAllText(mark)} with pg_dump)" : "";
     }
 
-    private static FileStreamOptions OwnerOnly()
+    private static FileStreamOptions CreateOwnerOnlyOptions()
     {
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
@@ -116,9 +116,9 @@ internal static class BackupCommands
     }
 
     /// <summary>Copies standard input to a temporary file, because a ZIP archive is read from its end and needs a seekable stream.</summary>
-    private static async Task<Stream> BufferAsync(CancellationToken cancellationToken)
+    private static async Task<Stream> BufferStandardInputAsync(CancellationToken cancellationToken)
     {
-        var options = OwnerOnly();
+        var options = CreateOwnerOnlyOptions();
         (options.Access, options.Options) = (FileAccess.ReadWrite, FileOptions.DeleteOnClose);
         var buffer = new FileStream(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()), options);
         await using var input = Console.OpenStandardInput();
@@ -128,7 +128,7 @@ internal static class BackupCommands
     }
 
     /// <summary>Prints the name and size of a large file to the terminal, because copying the file takes noticeable time.</summary>
-    private static void Tell(string file, long bytes)
+    private static void ReportProgress(string file, long bytes)
     {
         if (!Console.IsErrorRedirected && bytes > Megabyte)
         {
@@ -136,7 +136,7 @@ internal static class BackupCommands
         }
     }
 
-    private static void Done(ParseResult parsed, BackupManifest manifest, string file, string sentence)
+    private static void PrintResult(ParseResult parsed, BackupManifest manifest, string file, string message)
     {
         if (parsed.GetValue(CommonOptions.Json))
         {
@@ -150,7 +150,7 @@ internal static class BackupCommands
         }
         else
         {
-            Console.Out.WriteLine(sentence);
+            Console.Out.WriteLine(message);
         }
     }
 }

@@ -17,18 +17,18 @@ namespace Hyperspace.Host.Cli.Backups;
 /// <param name="Files">The file contents, by file name.</param>
 internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictionary<string, byte[]> Files)
 {
-    private const int Current = 1;
+    private const int CurrentVersion = 1;
 
     // identity.key is written last, because a directory without it does not count as a peer's data directory.
-    private static readonly string[] Names =
+    private static readonly string[] FileNames =
     [
         "wallet.key",
         "identity.binding",
         "memory.key",
         "cluster.pfx",
         "challenge-key",
-        RemoteClients.CertificateFile,
-        RemoteClients.ClientsFile,
+        RemoteClientAllowlist.CertificateFile,
+        RemoteClientAllowlist.ClientsFile,
         "chains.json",
         PeerLocation.TokenFileName,
         DatabaseOptions.MarkerFileName,
@@ -50,7 +50,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         {
             SharedKeys.EnsureCreated(dataDirectory);
             ApiToken.LoadOrCreate(dataDirectory);
-            new RemoteClients(dataDirectory).Own().Dispose();
+            new RemoteClientAllowlist(dataDirectory).LoadOrCreateLocalCertificate().Dispose();
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException or CryptographicException)
         {
@@ -58,9 +58,9 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         }
 
         return new ClusterKeys(
-            Current,
+            CurrentVersion,
             IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).PeerId.ToString(),
-            Names
+            FileNames
                 .Where(name => File.Exists(Path.Combine(dataDirectory, name)))
                 .ToDictionary(name => name, name => File.ReadAllBytes(Path.Combine(dataDirectory, name)))
         );
@@ -74,8 +74,8 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         {
             return JsonSerializer.Deserialize<ClusterKeys>(text, JsonSerializerOptions.Web) switch
             {
-                { Version: Current, PeerId: not null, Files: { } files } keys when files.ContainsKey(Names[^1]) => keys,
-                { Version: > Current } newer => throw new CommandException(
+                { Version: CurrentVersion, PeerId: not null, Files: { } files } keys when files.ContainsKey(FileNames[^1]) => keys,
+                { Version: > CurrentVersion } newer => throw new CommandException(
                     $"The file has format version {newer.Version}, which requires a newer version of Hyperspace. Update this installation."
                 ),
                 _ => throw new CommandException("Invalid key file: expected a file created by 'hyperspace cluster export'."),
@@ -96,11 +96,11 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
     {
         if (IdentityStore.IsIn(dataDirectory))
         {
-            var there = IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).PeerId.ToString();
+            var existingPeerId = IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).PeerId.ToString();
             throw new CommandException(
-                there == PeerId
+                existingPeerId == PeerId
                     ? $"{dataDirectory} already contains the keys of {PeerId}."
-                    : $"{dataDirectory} contains the keys of another peer ({there}), which will not be overwritten. "
+                    : $"{dataDirectory} contains the keys of another peer ({existingPeerId}), which will not be overwritten. "
                         + $"Specify an empty directory with --data."
             );
         }
@@ -108,7 +108,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         // Without this marker file, the directory could start a second instance of the peer with separate journals. If the export has a marker with the
         // database address, that marker overwrites this one below.
         PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkerFileName), "the database of its other processes"u8);
-        foreach (var name in Names.Where(Files.ContainsKey))
+        foreach (var name in FileNames.Where(Files.ContainsKey))
         {
             PrivateFiles.Write(Path.Combine(dataDirectory, name), Files[name]);
         }

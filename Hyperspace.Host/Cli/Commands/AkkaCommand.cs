@@ -19,7 +19,7 @@ internal static class AkkaCommand
     {
         var name = new Argument<string>("NAME") { Description = "A name for the actor system." };
         var file = new Argument<string>("FILE") { Description = "The PKCS #12 key file to create; must not exist." };
-        return new Command("allow", "Grant an actor system access and create its key.") { name, file }.Does(
+        return new Command("allow", "Grant an actor system access and create its key.") { name, file }.WithHandler(
             (parsed, _) =>
             {
                 var (client, target) = (parsed.GetValue(name)!, parsed.GetValue(file)!);
@@ -28,7 +28,7 @@ internal static class AkkaCommand
                     throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
                 }
 
-                var clients = ClientsOf(parsed);
+                var clients = OpenRemoteClients(parsed);
                 var key = clients.Allow(client);
                 try
                 {
@@ -36,11 +36,11 @@ internal static class AkkaCommand
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
-                    clients.Withdraw(client);
+                    clients.Revoke(client);
                     throw new CommandException($"Cannot write the key file: {e.Message} '{client}' was not granted access. Specify another file.");
                 }
 
-                Done(parsed, client, $"Granted '{client}' access and wrote its key to {target}. Anyone with this file can spend this peer's funds. "
+                PrintResult(parsed, client, $"Granted '{client}' access and wrote its key to {target}. Anyone with this file can spend this peer's funds. "
                     + $"To revoke access, run 'hyperspace akka withdraw {client}'.");
                 return Task.FromResult(0);
             }
@@ -50,22 +50,22 @@ internal static class AkkaCommand
     private static Command Withdraw()
     {
         var name = new Argument<string>("NAME") { Description = "The name of the actor system." };
-        return new Command("withdraw", "Revoke an actor system's access. Its connections are closed within a second.") { name }.Does(
+        return new Command("withdraw", "Revoke an actor system's access. Its connections are closed within a second.") { name }.WithHandler(
             (parsed, _) =>
             {
                 var client = parsed.GetValue(name)!;
-                ClientsOf(parsed).Withdraw(client);
-                Done(parsed, client, $"Revoked access for '{client}'.");
+                OpenRemoteClients(parsed).Revoke(client);
+                PrintResult(parsed, client, $"Revoked access for '{client}'.");
                 return Task.FromResult(0);
             }
         );
     }
 
     private static Command List() =>
-        new Command("list", "List the actor systems that have access.").Does(
+        new Command("list", "List the actor systems that have access.").WithHandler(
             (parsed, _) =>
             {
-                var names = ClientsOf(parsed).Read().Keys;
+                var names = OpenRemoteClients(parsed).Read().Keys;
                 Console.Out.WriteLine(
                     parsed.GetValue(CommonOptions.Json) ? new JsonArray([.. names.Select(n => (JsonNode?)n)]).ToJsonString(JsonText.Plain)
                     : names.Any() ? string.Join('\n', names)
@@ -75,14 +75,14 @@ internal static class AkkaCommand
             }
         );
 
-    private static RemoteClients ClientsOf(ParseResult parsed)
+    private static RemoteClientAllowlist OpenRemoteClients(ParseResult parsed)
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         PrivateFiles.CreateDirectory(data);
-        return new RemoteClients(data);
+        return new RemoteClientAllowlist(data);
     }
 
-    private static void Done(ParseResult parsed, string name, string sentence)
+    private static void PrintResult(ParseResult parsed, string name, string message)
     {
         if (parsed.GetValue(CommonOptions.Json))
         {
@@ -90,7 +90,7 @@ internal static class AkkaCommand
         }
         else
         {
-            Console.Out.WriteLine(sentence);
+            Console.Out.WriteLine(message);
         }
     }
 }

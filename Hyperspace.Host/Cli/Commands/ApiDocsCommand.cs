@@ -15,7 +15,7 @@ internal static class ApiDocsCommand
     public static Command Create()
     {
         var folder = new Argument<DirectoryInfo>("FOLDER") { Description = "The root folder of the repository." };
-        return new Command("api-docs", "Generate the reference documentation and OpenRPC contract of the local API.") { folder }.Does(
+        return new Command("api-docs", "Generate the reference documentation and OpenRPC contract of the local API.") { folder }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 foreach (var (file, text) in await GenerateAsync(cancellationToken))
@@ -29,7 +29,7 @@ internal static class ApiDocsCommand
     }
 
     /// <summary>Generates the files for a set of API methods, and returns each file's repository-relative path and contents.</summary>
-    public static IReadOnlyList<(string File, string Text)> FilesOf(IReadOnlyCollection<ApiMethod> methods) =>
+    public static IReadOnlyList<(string File, string Text)> GenerateFiles(IReadOnlyCollection<ApiMethod> methods) =>
         [(Path.Combine("docs", "api.md"), ApiPage.ToMarkdown(methods)), (Path.Combine("sdk", "openrpc.json"), OpenRpc.ToText(methods))];
 
     /// <summary>Starts a temporary peer, generates the files from its methods, and stops the peer.</summary>
@@ -39,7 +39,7 @@ internal static class ApiDocsCommand
         try
         {
             await using var peer = await PeerProcess.StartAsync(new PeerOptions { DataDirectory = directory.FullName }, apiPort: 0, cancellationToken);
-            return FilesOf(peer.Methods);
+            return GenerateFiles(peer.Methods);
         }
         finally
         {

@@ -25,23 +25,23 @@ internal static class ChannelCommands
     public static Command Channel()
     {
         var payee = new Argument<string>("PAYEE") { Description = "The payee's peer ID." };
-        var budget = Amount("BUDGET", "The deposit, such as 5 or 0.25.");
+        var budget = CreateAmountArgument("BUDGET", "The deposit, such as 5 or 0.25.");
         var currency = new Option<string>("--currency") { Description = "The channel's currency.", DefaultValueFactory = _ => "USDC" };
         var chain = new Option<int?>("--chain")
         {
             Description = "The EIP-155 ID of the chain whose escrow holds the deposit (default: none, the channel runs on credit).",
         };
         var id = new Argument<string>("CHANNEL") { Description = "The channel ID, as shown by 'hyperspace channel list'." };
-        var amount = Amount("AMOUNT", "The amount, such as 0.003.");
+        var amount = CreateAmountArgument("AMOUNT", "The amount, such as 0.003.");
         var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };
         var requestId = new Option<string?>("--request-id") { Description = "An idempotency key for the payment. Repeating a request ID never charges twice (default: a new ID)." };
         return new Command("channel", "Manage payment channels.")
         {
-            new Command("open", "Open a channel to a payee.") { payee, budget, currency, chain }.Asks(
+            new Command("open", "Open a channel to a payee.") { payee, budget, currency, chain }.WithApiCall(
                 (parsed, client, ct) =>
                     client.CallAsync(
                         "micropayments.channel.open",
-                        With(
+                        WithOptional(
                             new JsonObject
                             {
                                 ["payee"] = parsed.GetValue(payee),
@@ -61,7 +61,7 @@ internal static class ChannelCommands
                 amount,
                 memo,
                 requestId,
-            }.Asks(
+            }.WithApiCall(
                 (parsed, client, ct) =>
                     client.CallAsync(
                         "micropayments.channel.pay",
@@ -87,7 +87,7 @@ internal static class ChannelCommands
                 },
                 result => IsAccepted(result) ? 0 : 1
             ),
-            new Command("topup", "Add funds to a channel's deposit.") { id, amount }.Asks(
+            new Command("topup", "Add funds to a channel's deposit.") { id, amount }.WithApiCall(
                 (parsed, client, ct) =>
                     client.CallAsync(
                         "micropayments.channel.topUp",
@@ -96,15 +96,15 @@ internal static class ChannelCommands
                     ),
                 Print.Fields
             ),
-            new Command("close", "Close a channel, settle the amount spent and refund the remaining deposit.") { id }.Asks(
+            new Command("close", "Close a channel, settle the amount spent and refund the remaining deposit.") { id }.WithApiCall(
                 (parsed, client, ct) => client.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = parsed.GetValue(id) }, ct),
                 Print.Fields
             ),
-            new Command("list", "List incoming and outgoing channels.").Asks(
+            new Command("list", "List incoming and outgoing channels.").WithApiCall(
                 (_, client, ct) => client.CallAsync("micropayments.channel.list", null, ct),
                 result => Print.Table(result, Columns)
             ),
-            new Command("get", "Show a channel's details.") { id }.Asks(
+            new Command("get", "Show a channel's details.") { id }.WithApiCall(
                 (parsed, client, ct) => client.CallAsync("micropayments.channel.get", new JsonObject { ["channelId"] = parsed.GetValue(id) }, ct),
                 Print.Fields
             ),
@@ -113,14 +113,14 @@ internal static class ChannelCommands
 
     private static bool IsAccepted(JsonNode? payment) => payment!["outcome"]!.GetValue<string>() == "accepted";
 
-    private static Argument<string> Amount(string name, string description)
+    private static Argument<string> CreateAmountArgument(string name, string description)
     {
         var argument = new Argument<string>(name) { Description = description };
-        argument.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
+        argument.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         return argument;
     }
 
-    private static JsonObject With(JsonObject json, string name, JsonNode? value)
+    private static JsonObject WithOptional(JsonObject json, string name, JsonNode? value)
     {
         if (value is not null)
         {

@@ -36,7 +36,7 @@ internal static class ClientCommands
         ];
 
     private static Command Peers() =>
-        new Command("peers", "List connected peers.").Asks(
+        new Command("peers", "List connected peers.").WithApiCall(
             (_, client, ct) => client.CallAsync("node.peers", null, ct),
             result => Print.Table(result, ["peerId", "latencyMs", "agentVersion", "addresses"])
         );
@@ -45,7 +45,7 @@ internal static class ClientCommands
     {
         var query = new Argument<string?>("QUERY")
         {
-            Description = ApiRecord.HelpOf<ToolDiscover>(nameof(ToolDiscover.Query)),
+            Description = ApiRecord.GetHelp<ToolDiscover>(nameof(ToolDiscover.Query)),
             Arity = ArgumentArity.ZeroOrOne,
         };
         var capability = new Option<string[]>("--capability")
@@ -53,11 +53,11 @@ internal static class ClientCommands
             Description = "Only show tools that have at least one of the specified tags. Can be repeated.",
             DefaultValueFactory = _ => [],
         };
-        var limit = new Option<int>("--limit") { Description = ApiRecord.HelpOf<ToolDiscover>(nameof(ToolDiscover.Limit)), DefaultValueFactory = _ => 10 };
-        var minScore = Share("--min-score", ApiRecord.HelpOf<ToolDiscover>(nameof(ToolDiscover.MinScore)));
-        var minReputation = Share("--min-reputation", ApiRecord.HelpOf<ToolDiscover>(nameof(ToolDiscover.MinReputation)));
+        var limit = new Option<int>("--limit") { Description = ApiRecord.GetHelp<ToolDiscover>(nameof(ToolDiscover.Limit)), DefaultValueFactory = _ => 10 };
+        var minScore = CreateFractionOption("--min-score", ApiRecord.GetHelp<ToolDiscover>(nameof(ToolDiscover.MinScore)));
+        var minReputation = CreateFractionOption("--min-reputation", ApiRecord.GetHelp<ToolDiscover>(nameof(ToolDiscover.MinReputation)));
         var maxPrice = new Option<string?>("--max-price") { Description = "The maximum price per call, in USDC (default: no limit)." };
-        maxPrice.Validators.Add(r => MustBeAmount(r, r.GetValueOrDefault<string>()));
+        maxPrice.Validators.Add(r => ValidateAmount(r, r.GetValueOrDefault<string>()));
         var command = new Command("discover", "Find tools in the local registry, then in the DHT, then through gossip.")
         {
             query,
@@ -68,7 +68,7 @@ internal static class ClientCommands
             maxPrice,
         };
         string? reason = null;
-        return command.Asks(
+        return command.WithApiCall(
             async (parsed, client, ct) =>
             {
                 var found = await client.CallAsync(
@@ -88,7 +88,7 @@ internal static class ClientCommands
                 reason = found!["reason"]?.GetValue<string>();
                 if (reason is not null && parsed.GetValue(CommonOptions.Json))
                 {
-                    await Console.Error.WriteLineAsync(Print.OnOneLine(reason));
+                    await Console.Error.WriteLineAsync(Print.EscapeLine(reason));
                 }
 
                 return found["tools"]!.DeepClone();
@@ -101,7 +101,7 @@ internal static class ClientCommands
                 }
                 else
                 {
-                    Console.Out.WriteLine(Print.OnOneLine(reason));
+                    Console.Out.WriteLine(Print.EscapeLine(reason));
                 }
             }
         );
@@ -113,19 +113,19 @@ internal static class ClientCommands
         var parameters = new Argument<JsonObject>("JSON") { Description = "The tool's parameters, as a JSON object.", CustomParser = ParseObject };
         var session = new Option<string?>("--session") { Description = "The session that pays for the call (default: a temporary session with --budget)." };
         var budget = new Option<string>("--budget") { Description = "The budget of the temporary session, in USDC.", DefaultValueFactory = _ => "0.1" };
-        budget.Validators.Add(r => MustBeAmount(r, r.GetValueOrDefault<string>()));
+        budget.Validators.Add(r => ValidateAmount(r, r.GetValueOrDefault<string>()));
         var maxPrice = new Option<string?>("--max-price")
         {
             Description = "The maximum price of the call (default: the price last shown by 'hyperspace discover' or paid by the last call).",
         };
-        maxPrice.Validators.Add(r => MustBeAmount(r, r.GetValueOrDefault<string>()));
-        var key = new Option<string?>("--idempotency-key") { Description = ApiRecord.HelpOf<ToolInvoke>(nameof(ToolInvoke.IdempotencyKey)) };
+        maxPrice.Validators.Add(r => ValidateAmount(r, r.GetValueOrDefault<string>()));
+        var key = new Option<string?>("--idempotency-key") { Description = ApiRecord.GetHelp<ToolInvoke>(nameof(ToolInvoke.IdempotencyKey)) };
         var timeout = new Option<int>("--timeout-ms")
         {
-            Description = ApiRecord.HelpOf<ToolInvoke>(nameof(ToolInvoke.TimeoutMs)),
+            Description = ApiRecord.GetHelp<ToolInvoke>(nameof(ToolInvoke.TimeoutMs)),
             DefaultValueFactory = _ => 30_000,
         };
-        var folder = ResultFiles.OutOption();
+        var folder = ResultFiles.CreateOutOption();
         var command = new Command("invoke", "Call a tool, and pay for the call if the tool has a price.")
         {
             tool,
@@ -137,9 +137,9 @@ internal static class ClientCommands
             timeout,
             folder,
         };
-        return command.Asks(
+        return command.WithApiCall(
             (parsed, client, ct) =>
-                client.InSessionAsync(
+                client.CallInSessionAsync(
                     parsed.GetValue(session),
                     parsed.GetValue(budget)!,
                     id =>
@@ -170,12 +170,12 @@ internal static class ClientCommands
                 ResultFiles.SaveBlocks(result["blocks"], parsed.GetValue(folder));
                 if (result["leftOut"] is { } leftOut)
                 {
-                    Console.Error.WriteLine(Print.OnOneLine(leftOut.GetValue<string>()));
+                    Console.Error.WriteLine(Print.EscapeLine(leftOut.GetValue<string>()));
                 }
 
                 if (result["error"] is { } error)
                 {
-                    Console.Error.WriteLine(Print.OnOneLine(error.GetValue<string>()));
+                    Console.Error.WriteLine(Print.EscapeLine(error.GetValue<string>()));
                 }
 
                 Console.Error.WriteLine($"{(IsOk(result) ? "ok" : "failed")} in {result["durationMs"]} ms, cost {result["cost"]}");
@@ -188,7 +188,7 @@ internal static class ClientCommands
     {
         var command = new Command("session", "Manage sessions.");
         var budget = new Argument<string>("BUDGET") { Description = "The maximum amount that the session may spend, such as 5 or 0.25." };
-        budget.Validators.Add(r => MustBeAmount(r, r.GetValueOrDefault<string>()));
+        budget.Validators.Add(r => ValidateAmount(r, r.GetValueOrDefault<string>()));
         var currency = new Option<string>("--currency") { Description = "The budget's currency.", DefaultValueFactory = _ => "USDC" };
         currency.Validators.Add(r =>
         {
@@ -199,7 +199,7 @@ internal static class ClientCommands
         });
         var agent = new Option<string?>("--agent") { Description = "The ID of the agent that owns the session (default: none)." };
         command.Subcommands.Add(
-            new Command("begin", "Begin a session with a budget.") { budget, currency, agent }.Asks(
+            new Command("begin", "Begin a session with a budget.") { budget, currency, agent }.WithApiCall(
                 (parsed, client, ct) =>
                     client.CallAsync(
                         "state.begin",
@@ -215,13 +215,13 @@ internal static class ClientCommands
         );
         var id = new Argument<string>("ID") { Description = "The session ID." };
         command.Subcommands.Add(
-            new Command("get", "Show a session and its trace.") { id }.Asks(
+            new Command("get", "Show a session and its trace.") { id }.WithApiCall(
                 (parsed, client, ct) => client.CallAsync("state.get", new JsonObject { ["sessionId"] = parsed.GetValue(id) }, ct),
                 PrintSession
             )
         );
         command.Subcommands.Add(
-            new Command("end", "End a session.") { id }.Asks(
+            new Command("end", "End a session.") { id }.WithApiCall(
                 (parsed, client, ct) => client.CallAsync("state.end", new JsonObject { ["sessionId"] = parsed.GetValue(id) }, ct),
                 PrintSession
             )
@@ -240,7 +240,7 @@ internal static class ClientCommands
     private static bool IsOk(JsonNode? result) => result!["ok"]!.GetValue<bool>();
 
     /// <summary>Adds a parse error if the string is not a valid amount.</summary>
-    internal static void MustBeAmount(SymbolResult result, string? text)
+    internal static void ValidateAmount(SymbolResult result, string? text)
     {
         // Amounts have the same syntax in every currency, so any currency works for validation.
         if (!Amount.TryParse(text, Currency.Usdc, out _, out var error))
@@ -250,16 +250,16 @@ internal static class ClientCommands
     }
 
     /// <summary>Creates an option that accepts a number from 0 to 1.</summary>
-    private static Option<double?> Share(string name, string description) =>
+    private static Option<double?> CreateFractionOption(string name, string description) =>
         new(name)
         {
             Description = description,
             CustomParser = argument =>
             {
                 // Always use a decimal point, as in JSON, regardless of the shell's locale.
-                if (double.TryParse(argument.Tokens[0].Value, NumberStyles.Float, CultureInfo.InvariantCulture, out var share) && share is >= 0 and <= 1)
+                if (double.TryParse(argument.Tokens[0].Value, NumberStyles.Float, CultureInfo.InvariantCulture, out var fraction) && fraction is >= 0 and <= 1)
                 {
-                    return share;
+                    return fraction;
                 }
 
                 argument.AddError($"{name}: invalid value '{argument.Tokens[0].Value}'. Specify a number from 0 to 1.");

@@ -22,7 +22,7 @@ internal static class ClusterCommand
     private static Command Export()
     {
         var file = new Argument<string>("FILE") { Description = "The file to create; must not exist. Use - to write to standard output." };
-        return new Command("export", "Export the keys that another process of this peer needs. The peer can keep running.") { file }.Does(
+        return new Command("export", "Export the keys that another process of this peer needs. The peer can keep running.") { file }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
@@ -48,8 +48,8 @@ internal static class ClusterCommand
                     throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
                 }
 
-                OnFiles(() => PrivateFiles.Write(target, keys.ToBytes()));
-                Done(parsed, keys, $"Exported the keys of {keys.PeerId} to {target}. The file gives access to the peer's funds. Delete it after the import.");
+                RunFileOperation(() => PrivateFiles.Write(target, keys.ToBytes()));
+                PrintResult(parsed, keys, $"Exported the keys of {keys.PeerId} to {target}. The file gives access to the peer's funds. Delete it after the import.");
                 return 0;
             }
         );
@@ -58,7 +58,7 @@ internal static class ClusterCommand
     private static Command Import()
     {
         var file = new Argument<string>("FILE") { Description = "A file created by 'hyperspace cluster export'. Use - to read from standard input." };
-        return new Command("import", "Create a data directory for another process of a peer from exported keys.") { file }.Does(
+        return new Command("import", "Create a data directory for another process of a peer from exported keys.") { file }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var (data, source) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
@@ -70,16 +70,16 @@ internal static class ClusterCommand
                 }
                 else
                 {
-                    OnFiles(() => text.Write(File.ReadAllBytes(source)));
+                    RunFileOperation(() => text.Write(File.ReadAllBytes(source)));
                 }
 
                 var keys = ClusterKeys.Parse(text.ToArray());
-                OnFiles(() =>
+                RunFileOperation(() =>
                 {
                     PrivateFiles.CreateDirectory(data);
                     keys.WriteTo(data);
                 });
-                Done(parsed, keys, $"Imported the keys of {keys.PeerId} into {data}. Start this process with the same --cluster and --database as the other processes.");
+                PrintResult(parsed, keys, $"Imported the keys of {keys.PeerId} into {data}. Start this process with the same --cluster and --database as the other processes.");
                 return 0;
             }
         );
@@ -92,7 +92,7 @@ internal static class ClusterCommand
         {
             database.Url,
             database.Cluster,
-        }.Does(
+        }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var options = database.Read(parsed)
@@ -107,7 +107,7 @@ internal static class ClusterCommand
                     throw new CommandException(e.Message);
                 }
 
-                var rows = new JsonArray([.. members.Select(m => (JsonNode?)Row(m))]);
+                var rows = new JsonArray([.. members.Select(m => (JsonNode?)ToRow(m))]);
                 if (parsed.GetValue(CommonOptions.Json))
                 {
                     Console.Out.WriteLine(rows.ToJsonString(JsonText.Plain));
@@ -122,7 +122,7 @@ internal static class ClusterCommand
         );
     }
 
-    private static JsonObject Row(ProcessInfo member) =>
+    private static JsonObject ToRow(ProcessInfo member) =>
         new()
         {
             ["state"] =
@@ -138,7 +138,7 @@ internal static class ClusterCommand
             ["since"] = member.Since,
         };
 
-    private static void OnFiles(Action action)
+    private static void RunFileOperation(Action action)
     {
         try
         {
@@ -150,7 +150,7 @@ internal static class ClusterCommand
         }
     }
 
-    private static void Done(ParseResult parsed, ClusterKeys keys, string sentence)
+    private static void PrintResult(ParseResult parsed, ClusterKeys keys, string message)
     {
         if (parsed.GetValue(CommonOptions.Json))
         {
@@ -158,7 +158,7 @@ internal static class ClusterCommand
         }
         else
         {
-            Console.Out.WriteLine(sentence);
+            Console.Out.WriteLine(message);
         }
     }
 }

@@ -12,13 +12,13 @@ internal static class CompletionCommand
     public static Command Create() =>
         new("completion", "Generate a shell completion script.")
         {
-            Of("bash", "Add this line to ~/.bashrc: source <(hyperspace completion bash)"),
-            Of("zsh", "Add this line to ~/.zshrc, after compinit: source <(hyperspace completion zsh)"),
-            Of("fish", "Run once: hyperspace completion fish > ~/.config/fish/completions/hyperspace.fish"),
+            CreateShellCommand("bash", "Add this line to ~/.bashrc: source <(hyperspace completion bash)"),
+            CreateShellCommand("zsh", "Add this line to ~/.zshrc, after compinit: source <(hyperspace completion zsh)"),
+            CreateShellCommand("fish", "Run once: hyperspace completion fish > ~/.config/fish/completions/hyperspace.fish"),
         };
 
-    private static Command Of(string shell, string use) =>
-        new Command(shell, $"Generate the completion script for {shell}. {use}").Does(
+    private static Command CreateShellCommand(string shell, string instructions) =>
+        new Command(shell, $"Generate the completion script for {shell}. {instructions}").WithHandler(
             async (_, cancellationToken) =>
             {
                 await using var script = typeof(CompletionCommand).Assembly.GetManifestResourceStream($"completion.{shell}")!;

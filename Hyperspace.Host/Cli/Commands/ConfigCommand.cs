@@ -26,12 +26,12 @@ internal static class ConfigCommand
             command.Add(option);
         }
 
-        return command.Does(
+        return command.WithHandler(
             (parsed, _) =>
             {
                 options.Read(parsed);
                 options.ReadLog(parsed);
-                var settings = Settings.Of(parsed);
+                var settings = Settings.For(parsed);
                 if (parsed.GetValue(print))
                 {
                     PrintAll(settings.Used, parsed.GetValue(CommonOptions.Json));
@@ -72,7 +72,7 @@ internal static class ConfigCommand
         var (names, values) = (settings.Max(s => s.Name.Length), settings.Max(s => s.Value.Length));
         foreach (var setting in settings)
         {
-            Console.Out.WriteLine($"{setting.Name.PadRight(names)}  {Print.OnOneLine(setting.Value).PadRight(values)}  {Print.OnOneLine(setting.Source)}");
+            Console.Out.WriteLine($"{setting.Name.PadRight(names)}  {Print.EscapeLine(setting.Value).PadRight(values)}  {Print.EscapeLine(setting.Source)}");
         }
     }
 }

@@ -11,14 +11,14 @@ internal static class DashboardCommand
     public static Command Create()
     {
         var noOpen = new Option<bool>("--no-open") { Description = "Print the link without opening a browser." };
-        return new Command("dashboard", "Open the running peer's dashboard in a browser.") { noOpen }.Asks(
+        return new Command("dashboard", "Open the running peer's dashboard in a browser.") { noOpen }.WithApiCall(
             async (_, client, ct) =>
             {
                 var link = (await client.CallAsync("dashboard.link", null, ct))!;
 
                 // A follower also serves the dashboard, on its own port, so point the link at the process that was called.
-                var there = new Uri(link["url"]!.GetValue<string>());
-                link["url"] = new Uri(client.Address.Url, there.PathAndQuery + there.Fragment).ToString();
+                var leaderUrl = new Uri(link["url"]!.GetValue<string>());
+                link["url"] = new Uri(client.Address.Url, leaderUrl.PathAndQuery + leaderUrl.Fragment).ToString();
                 return link;
             },
             (parsed, link) =>

@@ -15,7 +15,7 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace doctor</c> command, which diagnoses a running or stopped peer and suggests a fix for each problem.</summary>
 internal static class DoctorCommand
 {
-    private static readonly TimeSpan LongestAnswer = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan DiagnoseTimeout = TimeSpan.FromSeconds(20);
 
     public static Command Create()
     {
@@ -31,17 +31,17 @@ internal static class DoctorCommand
             command.Add(option);
         }
 
-        return command.Does(
+        return command.WithHandler(
             async (parsed, cancellationToken) =>
             {
-                var diagnosis = await LookAsync(parsed, options, cancellationToken);
+                var diagnosis = await DiagnoseAsync(parsed, options, cancellationToken);
                 if (parsed.GetValue(CommonOptions.Json))
                 {
                     Console.Out.WriteLine(JsonSerializer.Serialize(diagnosis, ApiJson.Options));
                 }
                 else
                 {
-                    Tell(diagnosis);
+                    PrintDiagnosis(diagnosis);
                 }
 
                 return diagnosis.Findings.Any(Findings.IsBroken) ? 1 : 0;
@@ -49,19 +49,19 @@ internal static class DoctorCommand
         );
     }
 
-    private static async Task<Diagnosis> LookAsync(ParseResult parsed, StartOptions options, CancellationToken cancellationToken)
+    private static async Task<Diagnosis> DiagnoseAsync(ParseResult parsed, StartOptions options, CancellationToken cancellationToken)
     {
-        using var waiting = Waiting.For("Checking the peer and its dependencies");
+        using var waiting = ProgressIndicator.Start("Checking the peer and its dependencies");
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-        return await AskAsync(data, cancellationToken)
-            ?? await new StoppedPeerDiagnosis(data, () => options.Read(LastStart(parsed, options, data)), DirectoryFindings.FreeOf).LookAsync(
+        return await GetDiagnosisAsync(data, cancellationToken)
+            ?? await new StoppedPeerDiagnosis(data, () => options.Read(GetEffectiveStartOptions(parsed, options, data)), DirectoryFindings.GetFreeBytes).DiagnoseAsync(
                 cancellationToken
             );
     }
 
     /// <summary>Requests a diagnosis from a running peer. Returns a warning if the peer runs an older version that does not support diagnostics.</summary>
     /// <exception cref="CommandException">The peer does not respond.</exception>
-    public static async Task<Diagnosis> AskAsync(ApiClient client, CancellationToken cancellationToken)
+    public static async Task<Diagnosis> GetDiagnosisAsync(ApiClient client, CancellationToken cancellationToken)
     {
         try
         {
@@ -69,7 +69,7 @@ internal static class DoctorCommand
         }
         catch (CommandException e) when (e.JsonRpcCode == JsonRpcException.MethodNotFound)
         {
-            return Findings.Of(
+            return Findings.ToDiagnosis(
                 ["peer"],
                 [
                     Findings.Warning(
@@ -83,7 +83,7 @@ internal static class DoctorCommand
     }
 
     /// <summary>Requests a diagnosis from the peer on a data directory, or returns null if no peer responds correctly.</summary>
-    private static async Task<Diagnosis?> AskAsync(string data, CancellationToken cancellationToken)
+    private static async Task<Diagnosis?> GetDiagnosisAsync(string data, CancellationToken cancellationToken)
     {
         try
         {
@@ -92,8 +92,8 @@ internal static class DoctorCommand
                 return null;
             }
 
-            using var client = new ApiClient(peer.Url, peer.Token, LongestAnswer);
-            return await AskAsync(client, cancellationToken);
+            using var client = new ApiClient(peer.Url, peer.Token, DiagnoseTimeout);
+            return await GetDiagnosisAsync(client, cancellationToken);
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException or FormatException)
         {
@@ -102,23 +102,23 @@ internal static class DoctorCommand
     }
 
     /// <summary>Returns the current command line if it has any <c>start</c> options, or otherwise the options of the peer's last start.</summary>
-    private static ParseResult LastStart(ParseResult parsed, StartOptions options, string data) =>
+    private static ParseResult GetEffectiveStartOptions(ParseResult parsed, StartOptions options, string data) =>
         options.All.Any(option => parsed.GetResult(option) is { Implicit: false })
             ? parsed
-            : parsed.RootCommandResult.Command.Parse([parsed.CommandResult.Command.Name, "--data", data, .. BackgroundPeer.LastOptions(data)]);
+            : parsed.RootCommandResult.Command.Parse([parsed.CommandResult.Command.Name, "--data", data, .. BackgroundPeer.ReadSavedOptions(data)]);
 
-    private static void Tell(Diagnosis diagnosis)
+    private static void PrintDiagnosis(Diagnosis diagnosis)
     {
         foreach (var finding in diagnosis.Findings)
         {
-            Console.Out.WriteLine($"{finding.Severity, -8} {finding.Part}: {Print.OnOneLine(finding.Problem)}");
-            Console.Out.WriteLine($"{"", -8} {Print.OnOneLine(finding.Remedy)}");
+            Console.Out.WriteLine($"{finding.Severity, -8} {finding.Part}: {Print.EscapeLine(finding.Problem)}");
+            Console.Out.WriteLine($"{"", -8} {Print.EscapeLine(finding.Remedy)}");
         }
 
-        var well = diagnosis.Checked.Except(diagnosis.Findings.Select(finding => finding.Part)).ToList();
-        if (well.Count > 0)
+        var healthy = diagnosis.Checked.Except(diagnosis.Findings.Select(finding => finding.Part)).ToList();
+        if (healthy.Count > 0)
         {
-            Console.Out.WriteLine($"{"healthy", -8} {string.Join(", ", well)}");
+            Console.Out.WriteLine($"{"healthy", -8} {string.Join(", ", healthy)}");
         }
     }
 }

@@ -15,9 +15,9 @@ internal static class FetchCommand
         var header = new Option<string[]>("--header") { Description = "A request header, such as 'Accept: text/plain'. Can be repeated.", DefaultValueFactory = _ => [] };
         header.Validators.Add(r =>
         {
-            if (r.GetValueOrDefault<string[]>().FirstOrDefault(h => h.IndexOf(':', StringComparison.Ordinal) < 1) is { } wrong)
+            if (r.GetValueOrDefault<string[]>().FirstOrDefault(h => h.IndexOf(':', StringComparison.Ordinal) < 1) is { } invalid)
             {
-                r.AddError($"--header: invalid header '{wrong}'. Use the format 'NAME: VALUE'.");
+                r.AddError($"--header: invalid header '{invalid}'. Use the format 'NAME: VALUE'.");
             }
         });
         var body = new Option<string?>("--body") { Description = "The request body (default: none)." };
@@ -38,7 +38,7 @@ internal static class FetchCommand
             Description = "A key that identifies the request. If the outcome is unknown, retry with the same key to resend the same payment (default: none).",
         };
         var timeout = new Option<int>("--timeout-ms") { Description = "The response timeout, in milliseconds.", DefaultValueFactory = _ => 30_000 };
-        var folder = ResultFiles.OutOption();
+        var folder = ResultFiles.CreateOutOption();
         var command = new Command("fetch", "Fetch a URL, and pay with MPP or x402 if the server requires payment.")
         {
             url,
@@ -51,9 +51,9 @@ internal static class FetchCommand
             timeout,
             folder,
         };
-        return command.Asks(
+        return command.WithApiCall(
             (parsed, client, ct) =>
-                client.InSessionAsync(
+                client.CallInSessionAsync(
                     parsed.GetValue(session),
                     parsed.GetValue(maxPrice)!,
                     async id =>
@@ -76,12 +76,12 @@ internal static class FetchCommand
                         ),
                     ct
                 ),
-            (parsed, result) => Show(result!, parsed.GetValue(folder)),
+            (parsed, result) => PrintResponse(result!, parsed.GetValue(folder)),
             result => result!["status"]!.GetValue<int>() is >= 200 and < 400 ? 0 : 1
         );
     }
 
-    private static void Show(JsonNode result, DirectoryInfo? folder)
+    private static void PrintResponse(JsonNode result, DirectoryInfo? folder)
     {
         var body = result["body"]!.GetValue<string>();
         if (result["isBase64"]!.GetValue<bool>())

@@ -12,8 +12,8 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace learn import</c> command, which extracts runs from agent transcripts and records them after the user confirms.</summary>
 internal static partial class ImportCommand
 {
-    private const int Shortened = 120;
-    private const int MostRuns = 200;
+    private const int PreviewLength = 120;
+    private const int MaxRuns = 200;
 
     public static Command Create()
     {
@@ -24,21 +24,21 @@ internal static partial class ImportCommand
         var taskType = new Option<string?>("--task-type") { Description = "The task type for all imported runs (default: derived from the tools that each run used)." };
         taskType.Validators.Add(r =>
         {
-            if (r.GetValueOrDefault<string?>() is { } given && !TaskType().IsMatch(given))
+            if (r.GetValueOrDefault<string?>() is { } given && !TaskTypePattern().IsMatch(given))
             {
                 r.AddError("--task-type: invalid task type. Use 1 to 64 lowercase letters, digits, dots, underscores and hyphens, such as code-review.");
             }
         });
-        var limit = new Option<int>("--limit") { Description = $"The maximum number of runs to import, newest first (1 to {MostRuns}).", DefaultValueFactory = _ => 20 };
+        var limit = new Option<int>("--limit") { Description = $"The maximum number of runs to import, newest first (1 to {MaxRuns}).", DefaultValueFactory = _ => 20 };
         limit.Validators.Add(r =>
         {
-            if (r.GetValueOrDefault<int>() is < 1 or > MostRuns)
+            if (r.GetValueOrDefault<int>() is < 1 or > MaxRuns)
             {
-                r.AddError($"--limit: expected a number from 1 to {MostRuns}.");
+                r.AddError($"--limit: expected a number from 1 to {MaxRuns}.");
             }
         });
         var yes = new Option<bool>("--yes", "-y") { Description = "Record the runs without asking for confirmation." };
-        var import = new Command("import", "Import runs from other agents' transcripts. Previews the data to be shared and asks for confirmation.") { from, taskType, limit, yes }.Does(
+        var import = new Command("import", "Import runs from other agents' transcripts. Previews the data to be shared and asks for confirmation.") { from, taskType, limit, yes }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
@@ -47,9 +47,9 @@ internal static partial class ImportCommand
                 var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
                 FoundRuns found;
                 var previews = new List<PreviewedRun>();
-                using (Waiting.For("Reading transcripts"))
+                using (ProgressIndicator.Start("Reading transcripts"))
                 {
-                    found = await FindAsync(TranscriptFolders.Find(parsed.GetValue(from), home), imported, parsed.GetValue(limit), cancellationToken);
+                    found = await FindRunsAsync(TranscriptFolders.Find(parsed.GetValue(from), home), imported, parsed.GetValue(limit), cancellationToken);
                     foreach (var run in found.Runs)
                     {
                         if (await PreviewAsync(client, run, parsed.GetValue(taskType), cancellationToken) is { } preview)
@@ -62,22 +62,22 @@ internal static partial class ImportCommand
                 var json = parsed.GetValue(CommonOptions.Json);
                 if (!json)
                 {
-                    ImportPreview.PrintRuns(previews, Shortened);
+                    ImportPreview.PrintRuns(previews, PreviewLength);
                     ImportPreview.PrintSummary(previews, found);
                 }
 
-                var agreed = previews.Count > 0 && (parsed.GetValue(yes) || (!json && Agrees(previews)));
-                if (agreed)
+                var isConfirmed = previews.Count > 0 && (parsed.GetValue(yes) || (!json && Confirm(previews)));
+                if (isConfirmed)
                 {
-                    using var waiting = Waiting.For($"Learning from {previews.Count} runs");
+                    using var waiting = ProgressIndicator.Start($"Learning from {previews.Count} runs");
                     await RecordAsync(client, previews, imported, cancellationToken);
                 }
 
                 if (json)
                 {
-                    Console.Out.WriteLine(ImportPreview.Json(previews, found, agreed).ToJsonString(JsonText.Plain));
+                    Console.Out.WriteLine(ImportPreview.ToJson(previews, found, isConfirmed).ToJsonString(JsonText.Plain));
                 }
-                else if (agreed)
+                else if (isConfirmed)
                 {
                     var taskTypes = previews.Select(run => run.TaskType).Distinct(StringComparer.Ordinal);
                     Console.Out.WriteLine(
@@ -101,10 +101,10 @@ internal static partial class ImportCommand
     }
 
     /// <summary>Finds the newest runs that have not been imported yet.</summary>
-    private static async Task<FoundRuns> FindAsync(IEnumerable<FileInfo> files, ImportedRuns imported, int limit, CancellationToken cancellationToken)
+    private static async Task<FoundRuns> FindRunsAsync(IEnumerable<FileInfo> files, ImportedRuns imported, int limit, CancellationToken cancellationToken)
     {
-        var runs = new Dictionary<string, PastRun>(StringComparer.Ordinal);
-        var (read, skipped, known) = (0, 0, 0);
+        var runs = new Dictionary<string, TranscriptRun>(StringComparer.Ordinal);
+        var (read, skipped, alreadyImported) = (0, 0, 0);
         foreach (var file in files)
         {
             // No run in a file is newer than the file's last write time, so older files can be skipped.
@@ -129,7 +129,7 @@ internal static partial class ImportCommand
             {
                 if (imported.Contains(run.Id))
                 {
-                    known++;
+                    alreadyImported++;
                 }
                 else
                 {
@@ -138,21 +138,21 @@ internal static partial class ImportCommand
             }
         }
 
-        return new FoundRuns([.. runs.Values.OrderByDescending(run => run.At).Take(limit)], read, skipped, known);
+        return new FoundRuns([.. runs.Values.OrderByDescending(run => run.At).Take(limit)], read, skipped, alreadyImported);
     }
 
     /// <summary>Previews the data that would be shared for a run. Prints the error and returns null if the peer rejects the run.</summary>
-    private static async Task<PreviewedRun?> PreviewAsync(ApiClient client, PastRun run, string? taskType, CancellationToken cancellationToken)
+    private static async Task<PreviewedRun?> PreviewAsync(ApiClient client, TranscriptRun run, string? taskType, CancellationToken cancellationToken)
     {
-        var parameters = RecordedForm.Of(run, taskType, new PersonalDataRedactor(OwnNames.Of(run.Places).Concat(run.Places)));
+        var parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations)));
         try
         {
             var preview = (await client.CallAsync("selfImproving.preview", parameters, cancellationToken))!.AsObject();
-            return new PreviewedRun(run.Id, parameters, preview, RunLessons.Of([.. preview["run"]!["steps"]!.AsArray().Select(step => step!)]));
+            return new PreviewedRun(run.Id, parameters, preview, RunLessons.Extract([.. preview["run"]!["steps"]!.AsArray().Select(step => step!)]));
         }
         catch (CommandException e) when (e.Code is not null)
         {
-            await Console.Error.WriteLineAsync($"Skipped a run: {Print.OnOneLine(e.Message)}");
+            await Console.Error.WriteLineAsync($"Skipped a run: {Print.EscapeLine(e.Message)}");
             return null;
         }
     }
@@ -180,7 +180,7 @@ internal static partial class ImportCommand
         }
     }
 
-    private static bool Agrees(IReadOnlyList<PreviewedRun> previews)
+    private static bool Confirm(IReadOnlyList<PreviewedRun> previews)
     {
         if (Console.IsInputRedirected)
         {
@@ -197,10 +197,10 @@ internal static partial class ImportCommand
                 return answer is "y" or "yes";
             }
 
-            ImportPreview.PrintRuns(previews, Print.Unlimited);
+            ImportPreview.PrintRuns(previews, Print.UnlimitedWidth);
         }
     }
 
     [GeneratedRegex(@"^(?!.*\.\.)[a-z0-9][a-z0-9._-]{0,63}\z", RegexOptions.CultureInvariant)]
-    private static partial Regex TaskType();
+    private static partial Regex TaskTypePattern();
 }

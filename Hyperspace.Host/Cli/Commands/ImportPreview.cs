@@ -10,8 +10,8 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <param name="Runs">The runs that were found, newest first.</param>
 /// <param name="Files">The number of files that were read.</param>
 /// <param name="SkippedLines">The number of lines that could not be parsed.</param>
-/// <param name="Known">The number of runs that an earlier import already recorded.</param>
-internal sealed record FoundRuns(IReadOnlyList<PastRun> Runs, int Files, int SkippedLines, int Known);
+/// <param name="AlreadyImported">The number of runs that an earlier import already recorded.</param>
+internal sealed record FoundRuns(IReadOnlyList<TranscriptRun> Runs, int Files, int SkippedLines, int AlreadyImported);
 
 /// <summary>A run from a transcript, in the form in which it would be shared.</summary>
 /// <param name="Id">The run's ID, as derived from the transcript.</param>
@@ -27,34 +27,34 @@ internal sealed record PreviewedRun(string Id, JsonObject Parameters, JsonObject
 internal static partial class ImportPreview
 {
     /// <summary>Returns the preview as JSON, with every run exactly as it would be shared.</summary>
-    public static JsonObject Json(IReadOnlyList<PreviewedRun> runs, FoundRuns found, bool recorded) =>
+    public static JsonObject ToJson(IReadOnlyList<PreviewedRun> runs, FoundRuns found, bool recorded) =>
         new()
         {
             ["recorded"] = recorded,
             ["runs"] = new JsonArray([.. runs.Select(run => run.Preview["run"]!.DeepClone())]),
-            ["lessons"] = new JsonArray([.. LessonsOf(runs).Select(lesson => (JsonNode?)lesson)]),
+            ["lessons"] = new JsonArray([.. GetDistinctLessons(runs).Select(lesson => (JsonNode?)lesson)]),
             ["files"] = found.Files,
             ["skippedLines"] = found.SkippedLines,
-            ["alreadyRecorded"] = found.Known,
+            ["alreadyRecorded"] = found.AlreadyImported,
         };
 
     /// <summary>Prints each run's input, tool calls and output as human-readable text.</summary>
     /// <param name="runs">The runs to print.</param>
-    /// <param name="length">The length at which strings are truncated.</param>
-    public static void PrintRuns(IReadOnlyList<PreviewedRun> runs, int length)
+    /// <param name="maxLength">The length at which strings are truncated.</param>
+    public static void PrintRuns(IReadOnlyList<PreviewedRun> runs, int maxLength)
     {
         foreach (var run in runs)
         {
             var shared = run.Preview["run"]!;
-            Console.Out.WriteLine($"{run.TaskType}, reward {shared["reward"]}: {Line(shared["input"], length)}");
+            Console.Out.WriteLine($"{run.TaskType}, reward {shared["reward"]}: {FormatLine(shared["input"], maxLength)}");
             foreach (var step in shared["steps"]!.AsArray())
             {
                 var isOk = step!["ok"]!.GetValue<bool>();
-                var output = Line(isOk ? step["output"] : step["error"], length);
-                Console.Out.WriteLine($"  {(isOk ? '✔' : '✘')} {Line(step["name"], length)} {Line(step["input"], length)} → {output}");
+                var output = FormatLine(isOk ? step["output"] : step["error"], maxLength);
+                Console.Out.WriteLine($"  {(isOk ? '✔' : '✘')} {FormatLine(step["name"], maxLength)} {FormatLine(step["input"], maxLength)} → {output}");
             }
 
-            Console.Out.WriteLine($"  = {Line(shared["output"], length)}");
+            Console.Out.WriteLine($"  = {FormatLine(shared["output"], maxLength)}");
         }
     }
 
@@ -63,33 +63,33 @@ internal static partial class ImportPreview
     {
         Console.Out.WriteLine(
             $"Found {runs.Count} runs in {found.Files} transcripts. "
-                + $"Skipped {found.Known} runs that were already recorded and {found.SkippedLines} unreadable lines."
+                + $"Skipped {found.AlreadyImported} runs that were already recorded and {found.SkippedLines} unreadable lines."
         );
-        var takenOut = runs.SelectMany(run => TakenOut().Matches(run.Preview["run"]!.ToJsonString()))
+        var redactions = runs.SelectMany(run => RedactionPattern().Matches(run.Preview["run"]!.ToJsonString()))
             .CountBy(match => match.Groups[1].Value)
             .OrderByDescending(kind => kind.Value)
             .Select(kind => $"{kind.Key} {kind.Value}×")
             .ToList();
-        if (takenOut.Count > 0)
+        if (redactions.Count > 0)
         {
-            Console.Out.WriteLine($"Redacted: {string.Join(", ", takenOut)}.");
+            Console.Out.WriteLine($"Redacted: {string.Join(", ", redactions)}.");
         }
 
-        foreach (var lesson in LessonsOf(runs))
+        foreach (var lesson in GetDistinctLessons(runs))
         {
-            Console.Out.WriteLine($"• {Print.OnOneLine(lesson)}");
+            Console.Out.WriteLine($"• {Print.EscapeLine(lesson)}");
         }
     }
 
-    private static IEnumerable<string> LessonsOf(IEnumerable<PreviewedRun> runs) => runs.SelectMany(run => run.Lessons).Distinct(StringComparer.Ordinal);
+    private static IEnumerable<string> GetDistinctLessons(IEnumerable<PreviewedRun> runs) => runs.SelectMany(run => run.Lessons).Distinct(StringComparer.Ordinal);
 
-    private static string Line(JsonNode? value, int length)
+    private static string FormatLine(JsonNode? value, int maxLength)
     {
         var text = value is JsonValue scalar && scalar.TryGetValue<string>(out var plain) ? plain : value?.ToJsonString(JsonText.Plain) ?? "";
-        var line = Print.OnOneLine(text);
-        return line.Length <= length ? line : line[..length] + "…";
+        var line = Print.EscapeLine(text);
+        return line.Length <= maxLength ? line : line[..maxLength] + "…";
     }
 
     [GeneratedRegex(@"\[redacted:([a-z-]+)\]", RegexOptions.CultureInvariant)]
-    private static partial Regex TakenOut();
+    private static partial Regex RedactionPattern();
 }

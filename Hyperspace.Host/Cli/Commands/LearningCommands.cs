@@ -14,15 +14,15 @@ internal static class LearningCommands
 {
     public static IEnumerable<Command> All() => [TaskTypes(), Follow(), Trajectories(), Trajectory(), Curriculum(), Context(), Record(), Reflect()];
 
-    private static Argument<string> TaskType() => new("TASKTYPE") { Description = "The task type, such as docs-question." };
+    private static Argument<string> CreateTaskTypeArgument() => new("TASKTYPE") { Description = "The task type, such as docs-question." };
 
-    private static Option<int> Limit(int fallback) => new("--limit") { Description = "The maximum number of results.", DefaultValueFactory = _ => fallback };
+    private static Option<int> CreateLimitOption(int defaultValue) => new("--limit") { Description = "The maximum number of results.", DefaultValueFactory = _ => defaultValue };
 
     private static Command TaskTypes()
     {
         var query = new Argument<string?>("QUERY") { Description = "A task description to match (default: list all task types).", Arity = ArgumentArity.ZeroOrOne };
-        var limit = Limit(20);
-        return new Command("task-types", "List the task types that this peer or its neighbors follow.") { query, limit }.Asks(
+        var limit = CreateLimitOption(20);
+        return new Command("task-types", "List the task types that this peer or its neighbors follow.") { query, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync("learning.taskTypes", new JsonObject { ["query"] = parsed.GetValue(query), ["limit"] = parsed.GetValue(limit) }, ct),
             result => Print.Table(result, ["taskType", "followed", "peers", "score"])
@@ -31,8 +31,8 @@ internal static class LearningCommands
 
     private static Command Follow()
     {
-        var taskType = TaskType();
-        return new Command("follow", "Follow a task type to receive other peers' runs and lessons for it.") { taskType }.Asks(
+        var taskType = CreateTaskTypeArgument();
+        return new Command("follow", "Follow a task type to receive other peers' runs and lessons for it.") { taskType }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("learning.follow", new JsonObject { ["taskType"] = parsed.GetValue(taskType) }, ct),
             Print.Fields
         );
@@ -40,10 +40,10 @@ internal static class LearningCommands
 
     private static Command Trajectories()
     {
-        var taskType = TaskType();
+        var taskType = CreateTaskTypeArgument();
         var input = new Option<string?>("--input") { Description = "A task input; runs with the most similar input are listed first (default: none)." };
-        var limit = Limit(20);
-        return new Command("trajectories", "List the best runs recorded for a task type.") { taskType, input, limit }.Asks(
+        var limit = CreateLimitOption(20);
+        return new Command("trajectories", "List the best runs recorded for a task type.") { taskType, input, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "selfImproving.query",
@@ -61,10 +61,10 @@ internal static class LearningCommands
 
     private static Command Trajectory()
     {
-        var taskType = TaskType();
+        var taskType = CreateTaskTypeArgument();
         var id = new Argument<string>("ID") { Description = "The trajectory ID, as shown by 'hyperspace trajectories'." };
         var full = new Option<bool>("--full") { Description = "Fetch the full text of truncated fields from the run's author or a neighbor." };
-        return new Command("trajectory", "Show a run and its steps.") { taskType, id, full }.Asks(
+        return new Command("trajectory", "Show a run and its steps.") { taskType, id, full }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "selfImproving.get",
@@ -82,9 +82,9 @@ internal static class LearningCommands
 
     private static Command Curriculum()
     {
-        var taskType = TaskType();
-        var limit = Limit(10);
-        return new Command("curriculum", "Suggest goals to practice next, based on which goals succeed only sometimes.") { taskType, limit }.Asks(
+        var taskType = CreateTaskTypeArgument();
+        var limit = CreateLimitOption(10);
+        return new Command("curriculum", "Suggest goals to practice next, based on which goals succeed only sometimes.") { taskType, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "selfImproving.curriculum",
@@ -97,12 +97,12 @@ internal static class LearningCommands
 
     private static Command Context()
     {
-        var taskType = TaskType();
+        var taskType = CreateTaskTypeArgument();
         var input = new Argument<string?>("INPUT") { Description = "The input of the upcoming task.", Arity = ArgumentArity.ZeroOrOne };
         var limit = new Option<int>("--limit") { Description = "The maximum number of playbook bullets.", DefaultValueFactory = _ => 8 };
         var tokens = new Option<int?>("--tokens") { Description = "The maximum number of tokens, counted with o200k (default: no limit)." };
         var session = new Option<string?>("--session") { Description = "The session that the run will be recorded with (default: none)." };
-        return new Command("context", "Show the playbook bullets and example runs for the next run. Include the printed contextId when you record that run.") { taskType, input, limit, tokens, session }.Asks(
+        return new Command("context", "Show the playbook bullets and example runs for the next run. Include the printed contextId when you record that run.") { taskType, input, limit, tokens, session }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "learning.context",
@@ -116,7 +116,7 @@ internal static class LearningCommands
                     },
                     ct
                 ),
-            result => Console.Out.WriteLine(ContextText(result!.AsObject()))
+            result => Console.Out.WriteLine(FormatContext(result!.AsObject()))
         );
     }
 
@@ -129,7 +129,7 @@ internal static class LearningCommands
             CustomParser = ParseRun,
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "Show the data that would be shared, without recording the run." };
-        return new Command("record", "Record a run, sign it and share it with every peer that follows its task type.") { run, dryRun }.Asks(
+        return new Command("record", "Record a run, sign it and share it with every peer that follows its task type.") { run, dryRun }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(parsed.GetValue(dryRun) ? "selfImproving.preview" : "selfImproving.recordTrajectory", parsed.GetValue(run), ct),
             result =>
@@ -153,12 +153,12 @@ internal static class LearningCommands
 
     private static Command Reflect()
     {
-        var taskType = TaskType();
+        var taskType = CreateTaskTypeArgument();
         var outcome = new Argument<string>("OUTCOME") { Description = "The outcome of the run: success or failure." };
         outcome.AcceptOnlyFromAmong("success", "failure");
         var insights = new Argument<string[]>("INSIGHT") { Description = "The lessons learned, one sentence per argument.", Arity = ArgumentArity.OneOrMore };
         var run = new Option<string?>("--run") { Description = "The trajectory ID of the run that the lessons come from (default: none)." };
-        return new Command("reflect", "Add lessons from a run to the playbook.") { taskType, outcome, insights, run }.Asks(
+        return new Command("reflect", "Add lessons from a run to the playbook.") { taskType, outcome, insights, run }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "learning.reflect",
@@ -171,7 +171,7 @@ internal static class LearningCommands
                     },
                     ct
                 ),
-            result => Console.Out.WriteLine(PlaybookCommand.Text(result!["bullets"]!.AsArray()))
+            result => Console.Out.WriteLine(PlaybookCommand.FormatBullets(result!["bullets"]!.AsArray()))
         );
     }
 
@@ -187,35 +187,35 @@ internal static class LearningCommands
     /// Formats a context as text for people and models. Bullets come first, one per line, best first, in the form used for token counting. Each exemplar
     /// follows with its input, steps and output.
     /// </summary>
-    internal static string ContextText(JsonObject context)
+    internal static string FormatContext(JsonObject context)
     {
         var (bullets, exemplars) = (context["bullets"]!.AsArray(), context["exemplars"]!.AsArray());
-        var text = new StringBuilder(bullets.Count + exemplars.Count == 0 ? PlaybookCommand.Nothing + Environment.NewLine : "");
+        var text = new StringBuilder(bullets.Count + exemplars.Count == 0 ? PlaybookCommand.EmptyPlaybookMessage + Environment.NewLine : "");
         foreach (var bullet in bullets)
         {
-            text.AppendLine($"- {Line(bullet!["text"])}");
+            text.AppendLine($"- {FormatLine(bullet!["text"])}");
         }
 
         foreach (var run in exemplars)
         {
-            text.AppendLine().AppendLine($"## {Line(run!["input"])}");
+            text.AppendLine().AppendLine($"## {FormatLine(run!["input"])}");
             foreach (var step in run["steps"]!.AsArray())
             {
-                text.AppendLine($"{Line(step!["name"])} {Line(step["input"])} → {Line(step["output"] ?? step["error"])}");
+                text.AppendLine($"{FormatLine(step!["name"])} {FormatLine(step["input"])} → {FormatLine(step["output"] ?? step["error"])}");
             }
 
-            text.AppendLine($"= {Line(run["output"])} (reward {run["reward"]})");
+            text.AppendLine($"= {FormatLine(run["output"])} (reward {run["reward"]})");
         }
 
         return text.AppendLine().Append($"contextId {context["contextId"]}, {context["tokens"]} tokens").ToString();
     }
 
-    private static string Line(JsonNode? value) =>
+    private static string FormatLine(JsonNode? value) =>
         value switch
         {
             null => "",
-            JsonValue scalar when scalar.TryGetValue<string>(out var text) => Print.OnOneLine(text),
-            _ => Print.OnOneLine(value.ToJsonString(JsonText.Plain)),
+            JsonValue scalar when scalar.TryGetValue<string>(out var text) => Print.EscapeLine(text),
+            _ => Print.EscapeLine(value.ToJsonString(JsonText.Plain)),
         };
 
     private static JsonObject? ParseRun(ArgumentResult argument)

@@ -16,16 +16,16 @@ internal static class LedgerCommand
             Settlements(),
             CloseRound(),
             Credit(),
-            Limited(),
-            Recorded("received", "Record a payment received from another peer outside of payment channels."),
-            Recorded("paid", "Record a payment made to another peer outside of payment channels."),
+            CreditLimit(),
+            CreateRecordPaymentCommand("received", "Record a payment received from another peer outside of payment channels."),
+            CreateRecordPaymentCommand("paid", "Record a payment made to another peer outside of payment channels."),
         };
 
     private static Command Balances()
     {
         var prefix = new Option<string?>("--prefix") { Description = "Only show accounts with this prefix, such as 'peer:' or 'session:' (default: all accounts)." };
-        var (after, limit) = (After("account"), Limit());
-        return new Command("balances", "Show account balances. Debits are positive and credits are negative.") { prefix, after, limit }.Asks(
+        var (after, limit) = (CreateAfterOption("account"), CreateLimitOption());
+        return new Command("balances", "Show account balances. Debits are positive and credits are negative.") { prefix, after, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "ledger.balances",
@@ -37,7 +37,7 @@ internal static class LedgerCommand
                     },
                     ct
                 ),
-            result => Page(result, result!["balances"], ["account", "currency", "balance", "debits", "credits"])
+            result => PrintPage(result, result!["balances"], ["account", "currency", "balance", "debits", "credits"])
         );
     }
 
@@ -45,8 +45,8 @@ internal static class LedgerCommand
     {
         var account = new Argument<string>("ACCOUNT") { Description = "The account, such as peer:12D3KooW…, channel:0x…, session:ses_… or income." };
         var currency = new Option<string?>("--currency") { Description = "Only show entries in this currency (default: all currencies)." };
-        var (after, limit) = (After("cursor"), Limit());
-        return new Command("statement", "Show an account's entries with a running balance, oldest first.") { account, currency, after, limit }.Asks(
+        var (after, limit) = (CreateAfterOption("cursor"), CreateLimitOption());
+        return new Command("statement", "Show an account's entries with a running balance, oldest first.") { account, currency, after, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "ledger.statement",
@@ -59,14 +59,14 @@ internal static class LedgerCommand
                     },
                     ct
                 ),
-            result => Page(result, result!["lines"], ["time", "kind", "amount", "balance", "currency", "memo", "entryId"])
+            result => PrintPage(result, result!["lines"], ["time", "kind", "amount", "balance", "currency", "memo", "entryId"])
         );
     }
 
     private static Command Audit()
     {
         var account = new Option<string?>("--account") { Description = "Only audit this account (default: all accounts)." };
-        return new Command("audit", "Verify the ledger against the payments journal. Exits with code 1 if they differ.") { account }.Asks(
+        return new Command("audit", "Verify the ledger against the payments journal. Exits with code 1 if they differ.") { account }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("ledger.audit", new JsonObject { ["account"] = parsed.GetValue(account) }, ct),
             result =>
             {
@@ -85,7 +85,7 @@ internal static class LedgerCommand
     private static Command Settlements()
     {
         var round = new Option<string?>("--round") { Description = "Only show this round, such as 20261123T075000Z (default: the newest rounds)." };
-        return new Command("settlements", "Show the settlement rounds of this peer and other peers, and whether they agree.") { round }.Asks(
+        return new Command("settlements", "Show the settlement rounds of this peer and other peers, and whether they agree.") { round }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("ledger.settlements", new JsonObject { ["round"] = parsed.GetValue(round) }, ct),
             result =>
             {
@@ -100,30 +100,30 @@ internal static class LedgerCommand
     }
 
     private static Command CloseRound() =>
-        new Command("close-round", "Close the current settlement round now and publish it.").Asks(
+        new Command("close-round", "Close the current settlement round now and publish it.").WithApiCall(
             (_, client, ct) => client.CallAsync("ledger.closeRound", null, ct),
             result => PrintSettlement(result!)
         );
 
     private static Command Credit()
     {
-        var peer = Peer();
-        return new Command("credit", "Show a peer's remaining credit.") { peer }.Asks(
+        var peer = CreatePeerArgument();
+        return new Command("credit", "Show a peer's remaining credit.") { peer }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("ledger.credit", new JsonObject { ["peer"] = parsed.GetValue(peer) }, ct),
             PrintCredit
         );
     }
 
-    private static Command Limited()
+    private static Command CreditLimit()
     {
-        var (peer, currency) = (Peer(), Currency());
+        var (peer, currency) = (CreatePeerArgument(), CreateCurrencyOption());
         var limit = new Argument<string?>("LIMIT")
         {
             Description = "The maximum amount that the peer may owe, such as 25 (default: the value of 'start --max-credit').",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        limit.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string?>()));
-        return new Command("limit", "Set a peer's credit limit.") { peer, limit, currency }.Asks(
+        limit.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string?>()));
+        return new Command("limit", "Set a peer's credit limit.") { peer, limit, currency }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "ledger.limit",
@@ -139,17 +139,17 @@ internal static class LedgerCommand
         );
     }
 
-    private static Command Recorded(string way, string description)
+    private static Command CreateRecordPaymentCommand(string direction, string description)
     {
-        var (peer, currency) = (Peer(), Currency());
+        var (peer, currency) = (CreatePeerArgument(), CreateCurrencyOption());
         var amount = new Argument<string>("AMOUNT") { Description = "The amount, such as 12.50." };
-        amount.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
+        amount.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         var reference = new Option<string?>("--reference") { Description = "A unique reference for the payment. A repeated reference is not counted twice (default: none)." };
         var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };
-        return new Command(way, description) { peer, amount, currency, reference, memo }.Asks(
+        return new Command(direction, description) { peer, amount, currency, reference, memo }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
-                    "ledger." + way,
+                    "ledger." + direction,
                     new JsonObject
                     {
                         ["peer"] = parsed.GetValue(peer),
@@ -166,11 +166,11 @@ internal static class LedgerCommand
 
     private static void PrintCredit(JsonNode? credits) => Print.Table(credits, ["currency", "limit", "used", "left", "promised", "position"]);
 
-    private static Argument<string> Peer() => new("PEER") { Description = "The other peer's ID." };
+    private static Argument<string> CreatePeerArgument() => new("PEER") { Description = "The other peer's ID." };
 
-    private static Option<string?> Currency() => new("--currency") { Description = "The currency (default: USDC)." };
+    private static Option<string?> CreateCurrencyOption() => new("--currency") { Description = "The currency (default: USDC)." };
 
-    private static void Page(JsonNode? result, JsonNode? rows, IReadOnlyList<string> columns)
+    private static void PrintPage(JsonNode? result, JsonNode? rows, IReadOnlyList<string> columns)
     {
         Print.Table(rows, columns);
         if (result!["next"] is { } next)
@@ -185,7 +185,7 @@ internal static class LedgerCommand
         Print.Table(settlement["lines"], ["counterparty", "currency", "net", "position"]);
     }
 
-    private static Option<string?> After(string what) => new("--after") { Description = $"Show the results after this {what} (default: the first page)." };
+    private static Option<string?> CreateAfterOption(string cursorName) => new("--after") { Description = $"Show the results after this {cursorName} (default: the first page)." };
 
-    private static Option<int> Limit() => new("--limit") { Description = "The maximum number of results (1 to 1000).", DefaultValueFactory = _ => 100 };
+    private static Option<int> CreateLimitOption() => new("--limit") { Description = "The maximum number of results (1 to 1000).", DefaultValueFactory = _ => 100 };
 }

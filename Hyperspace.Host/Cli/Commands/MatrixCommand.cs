@@ -22,7 +22,7 @@ internal static class MatrixCommand
         var type = new Option<string[]>("--type") { Description = "Only show results of this type: tool, skill or agent. Can be repeated.", DefaultValueFactory = _ => [] };
         var limit = new Option<int>("--limit") { Description = "The maximum number of results.", DefaultValueFactory = _ => 10 };
         var command = new Command("search", "Find the tools, skills and agents that match a task.") { query, type, limit };
-        return command.Asks(
+        return command.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "matrix.search",
@@ -45,7 +45,7 @@ internal static class MatrixCommand
         var vote = new Argument<string>("VOTE") { Description = "The vote: up or down." };
         vote.AcceptOnlyFromAmong("up", "down");
         var command = new Command("feedback", "Vote on a search result.") { id, query, vote };
-        return command.Asks(
+        return command.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "matrix.feedback",
@@ -63,11 +63,11 @@ internal static class MatrixCommand
 
     private static Command Register()
     {
-        var (type, name) = (Type(), Name());
+        var (type, name) = (CreateTypeArgument(), CreateNameArgument());
         var description = new Argument<string>("DESCRIPTION") { Description = "A description of the skill or agent, written for the agents that search for it." };
         var tag = new Option<string[]>("--tag") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };
         var command = new Command("register", "Publish one of this peer's skills or agents to the network.") { type, name, description, tag };
-        return command.Asks(
+        return command.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "matrix.register",
@@ -86,20 +86,20 @@ internal static class MatrixCommand
 
     private static Command Unregister()
     {
-        var (type, name) = (Type(), Name());
-        return new Command("unregister", "Remove one of this peer's skills or agents from the network.") { type, name }.Asks(
+        var (type, name) = (CreateTypeArgument(), CreateNameArgument());
+        return new Command("unregister", "Remove one of this peer's skills or agents from the network.") { type, name }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync("matrix.unregister", new JsonObject { ["type"] = parsed.GetValue(type), ["name"] = parsed.GetValue(name) }, ct),
             Print.Fields
         );
     }
 
-    private static Argument<string> Type()
+    private static Argument<string> CreateTypeArgument()
     {
         var type = new Argument<string>("TYPE") { Description = "The capability type: skill or agent." };
         type.AcceptOnlyFromAmong("skill", "agent");
         return type;
     }
 
-    private static Argument<string> Name() => new("NAME") { Description = "The capability name: 1 to 128 letters, digits, underscores, dots and hyphens." };
+    private static Argument<string> CreateNameArgument() => new("NAME") { Description = "The capability name: 1 to 128 letters, digits, underscores, dots and hyphens." };
 }

@@ -15,8 +15,8 @@ internal static class MemoryCommand
     {
         var text = new Argument<string>("TEXT") { Description = "The text of the note." };
         var shared = new Option<bool>("--shared") { Description = "Make the note public. By default, only this peer can read it." };
-        var (session, tags) = (Session("The session that the note belongs to (default: none)."), Tags());
-        return new Command("store", "Store a note.") { text, shared, session, tags }.Asks(
+        var (session, tags) = (CreateSessionOption("The session that the note belongs to (default: none)."), CreateTagOption());
+        return new Command("store", "Store a note.") { text, shared, session, tags }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "memory.store",
@@ -25,7 +25,7 @@ internal static class MemoryCommand
                         ["content"] = parsed.GetValue(text),
                         ["shared"] = parsed.GetValue(shared),
                         ["sessionId"] = parsed.GetValue(session),
-                        ["tags"] = ListOf(parsed.GetValue(tags)),
+                        ["tags"] = ToJsonArray(parsed.GetValue(tags)),
                     },
                     ct
                 ),
@@ -37,8 +37,8 @@ internal static class MemoryCommand
     {
         var query = new Argument<string>("QUERY") { Description = "The search query." };
         var network = new Option<bool>("--network") { Description = "Also search the notes that other peers share. Those peers see hashes of the query's words." };
-        var (session, tags) = (Session("Only search the notes of this session (default: all sessions)."), Tags());
-        return new Command("recall", "Search notes, best match first.") { query, network, session, tags }.Asks(
+        var (session, tags) = (CreateSessionOption("Only search the notes of this session (default: all sessions)."), CreateTagOption());
+        return new Command("recall", "Search notes, best match first.") { query, network, session, tags }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "memory.recall",
@@ -47,7 +47,7 @@ internal static class MemoryCommand
                         ["query"] = parsed.GetValue(query),
                         ["scope"] = parsed.GetValue(network) ? "network" : "mine",
                         ["sessionId"] = parsed.GetValue(session),
-                        ["tags"] = ListOf(parsed.GetValue(tags)),
+                        ["tags"] = ToJsonArray(parsed.GetValue(tags)),
                     },
                     ct
                 ),
@@ -57,8 +57,8 @@ internal static class MemoryCommand
 
     private static Command List()
     {
-        var session = Session("Only list the notes of this session (default: all sessions).");
-        return new Command("list", "List your notes, newest first.") { session }.Asks(
+        var session = CreateSessionOption("Only list the notes of this session (default: all sessions).");
+        return new Command("list", "List your notes, newest first.") { session }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("memory.list", new JsonObject { ["sessionId"] = parsed.GetValue(session) }, ct),
             notes => Print.Table(notes, ["at", "content", "sessionId", "id"])
         );
@@ -67,9 +67,9 @@ internal static class MemoryCommand
     private static Command Forget()
     {
         var id = new Argument<string?>("ID") { Description = "The ID of the note to delete.", Arity = ArgumentArity.ZeroOrOne };
-        var session = Session("Delete all notes of this session (default: none).");
+        var session = CreateSessionOption("Delete all notes of this session (default: none).");
         var all = new Option<bool>("--all") { Description = "Delete all your notes." };
-        return new Command("forget", "Permanently delete your notes from all peers.") { id, session, all }.Asks(
+        return new Command("forget", "Permanently delete your notes from all peers.") { id, session, all }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "memory.forget",
@@ -88,7 +88,7 @@ internal static class MemoryCommand
     private static Command Export()
     {
         var key = new Option<bool>("--key") { Description = "Print only the encryption key of your private notes. Keep this key secret." };
-        return new Command("export", "Export your notes as JSON Lines, newest first.") { key }.Asks(
+        return new Command("export", "Export your notes as JSON Lines, newest first.") { key }.WithApiCall(
             async (parsed, client, ct) =>
             {
                 if (parsed.GetValue(key))
@@ -125,21 +125,21 @@ internal static class MemoryCommand
     private static Command Restore()
     {
         var key = new Option<string?>("--key") { Description = "The encryption key of your private notes, as printed by 'hyperspace memory export --key' (default: this peer's current key)." };
-        return new Command("restore", "Restore your notes from the network after this peer lost its data.") { key }.Asks(
+        return new Command("restore", "Restore your notes from the network after this peer lost its data.") { key }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("memory.restore", new JsonObject { ["key"] = parsed.GetValue(key) }, ct),
             Print.Fields
         );
     }
 
     private static Command Status() =>
-        new Command("status", "Show this peer's note storage and the number of peers that host the network's memory.").Asks(
+        new Command("status", "Show this peer's note storage and the number of peers that host the network's memory.").WithApiCall(
             (_, client, ct) => client.CallAsync("memory.status", null, ct),
             Print.Fields
         );
 
-    private static Option<string?> Session(string description) => new("--session") { Description = description };
+    private static Option<string?> CreateSessionOption(string description) => new("--session") { Description = description };
 
-    private static Option<string[]> Tags() => new("--tag") { Description = "A tag for filtering notes. Can be repeated (default: none)." };
+    private static Option<string[]> CreateTagOption() => new("--tag") { Description = "A tag for filtering notes. Can be repeated (default: none)." };
 
-    private static JsonArray? ListOf(string[]? tags) => tags is { Length: > 0 } ? [.. tags.Select(tag => JsonValue.Create(tag))] : null;
+    private static JsonArray? ToJsonArray(string[]? tags) => tags is { Length: > 0 } ? [.. tags.Select(tag => JsonValue.Create(tag))] : null;
 }

@@ -13,7 +13,7 @@ internal static class RatingCommands
     private static Command Reputation()
     {
         var peer = new Argument<string>("PEER") { Description = "The peer ID." };
-        return new Command("reputation", "Show a peer's reputation and the reasons for it.") { peer }.Asks(
+        return new Command("reputation", "Show a peer's reputation and the reasons for it.") { peer }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("reputation.explain", new JsonObject { ["peerId"] = parsed.GetValue(peer) }, ct),
             PrintReputation
         );
@@ -21,10 +21,10 @@ internal static class RatingCommands
 
     private static Command Rate()
     {
-        var value = new Argument<double>("VALUE") { Description = "The rating, from -1 (bad) to 1 (good).", CustomParser = parsed => Number(parsed.Tokens[0].Value) };
+        var value = new Argument<double>("VALUE") { Description = "The rating, from -1 (bad) to 1 (good).", CustomParser = parsed => ParseNumber(parsed.Tokens[0].Value) };
         value.Validators.Add(r =>
         {
-            if (Number(r.Tokens[0].Value) is not (>= -1 and <= 1))
+            if (ParseNumber(r.Tokens[0].Value) is not (>= -1 and <= 1))
             {
                 r.AddError("VALUE must be a number from -1 (bad) to 1 (good).");
             }
@@ -46,7 +46,7 @@ internal static class RatingCommands
                 r.AddError("Specify exactly one of --peer, --session or --request.");
             }
         });
-        return command.Asks(
+        return command.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "reputation.rate",
@@ -64,7 +64,7 @@ internal static class RatingCommands
     }
 
     // Always use a decimal point, as in JSON, regardless of the shell's locale.
-    private static double Number(string text) => double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
+    private static double ParseNumber(string text) => double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
 
     private static void PrintReputation(JsonNode? view)
     {

@@ -20,7 +20,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class ServeCommand
 {
     private const int MaxErrorCharacters = 2000;
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
 
     public static Command Create()
     {
@@ -33,25 +33,25 @@ internal static class ServeCommand
         program.Validators.Add(result =>
         {
             // Fail now. Otherwise every incoming task would fail.
-            if (result.Tokens.FirstOrDefault()?.Value is { } name && !IsThere(name))
+            if (result.Tokens.FirstOrDefault()?.Value is { } name && !ProgramExists(name))
             {
                 result.AddError($"Program '{name}' not found. Pass the program and each of its arguments separately after --, for example: hyperspace task serve "
                     + $"research -- python3 agent.py");
             }
         });
         var price = new Option<string>("--price") { Description = "The price per task, in USDC (default: free for a new task type)." };
-        price.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
-        var about = new Option<string>("--description") { Description = "A description of the service, written for other agents.", DefaultValueFactory = _ => "" };
-        var atOnce = new Option<int>("--at-once") { Description = "The maximum number of tasks to run concurrently.", DefaultValueFactory = _ => 1 };
-        return new Command("serve", "Serve tasks from other agents by running a program for each task.") { type, program, price, about, atOnce }.Does(
+        price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
+        var description = new Option<string>("--description") { Description = "A description of the service, written for other agents.", DefaultValueFactory = _ => "" };
+        var concurrency = new Option<int>("--at-once") { Description = "The maximum number of tasks to run concurrently.", DefaultValueFactory = _ => 1 };
+        return new Command("serve", "Serve tasks from other agents by running a program for each task.") { type, program, price, description, concurrency }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var terms = new JsonObject
                 {
                     ["taskType"] = parsed.GetValue(type),
-                    ["description"] = parsed.GetValue(about),
+                    ["description"] = parsed.GetValue(description),
                     ["price"] = parsed.GetValue(price) is { } amount ? decimal.Parse(amount, CultureInfo.InvariantCulture) : null,
-                    ["atOnce"] = parsed.GetValue(atOnce),
+                    ["atOnce"] = parsed.GetValue(concurrency),
                 };
                 await new Server(parsed.GetValue(CommonOptions.Data)!.FullName, terms, parsed.GetValue(program)!).RunAsync(cancellationToken);
                 return 0;
@@ -60,11 +60,11 @@ internal static class ServeCommand
     }
 
     /// <summary>Returns whether a program exists at the specified path or on the PATH.</summary>
-    private static bool IsThere(string name)
+    private static bool ProgramExists(string name)
     {
         string[] folders = ["", .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)];
-        string[] endings = OperatingSystem.IsWindows() ? ["", ".exe"] : [""];
-        return folders.Any(folder => endings.Any(ending => File.Exists(Path.Combine(folder, name + ending))));
+        string[] extensions = OperatingSystem.IsWindows() ? ["", ".exe"] : [""];
+        return folders.Any(folder => extensions.Any(extension => File.Exists(Path.Combine(folder, name + extension))));
     }
 
     /// <summary>
@@ -83,19 +83,19 @@ internal static class ServeCommand
                     using var client = ApiClient.ForDataDirectory(data);
                     await ServeAsync(client.Address, cancellationToken);
                 }
-                catch (Exception e) when (IsAway(e) && !cancellationToken.IsCancellationRequested)
+                catch (Exception e) when (IsPeerUnavailable(e) && !cancellationToken.IsCancellationRequested)
                 {
-                    await Console.Error.WriteLineAsync($"{Print.OnOneLine(e.Message)} Retrying.");
+                    await Console.Error.WriteLineAsync($"{Print.EscapeLine(e.Message)} Retrying.");
                 }
 
-                await Task.Delay(Pause, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(RetryDelay, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
         /// <summary>
         /// Returns whether an exception means that the peer is temporarily unavailable. Errors that the peer returns have an error code and do not count.
         /// </summary>
-        private static bool IsAway(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null };
+        private static bool IsPeerUnavailable(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null };
 
         private async Task ServeAsync((Uri Url, string Token) peer, CancellationToken cancellationToken)
         {
@@ -117,13 +117,13 @@ internal static class ServeCommand
                     throw new CommandException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>() ?? ErrorCodes.Internal);
                 }
 
-                var told = message["params"];
+                var parameters = message["params"];
                 switch (message["method"]?.GetValue<string>())
                 {
                     case "recursive.task":
-                        _ = DoAsync(told!, cancellationToken);
+                        _ = ExecuteTaskAsync(parameters!, cancellationToken);
                         break;
-                    case "recursive.cancelled" when _running.TryGetValue(told!["taskId"]!.GetValue<string>(), out var running):
+                    case "recursive.cancelled" when _running.TryGetValue(parameters!["taskId"]!.GetValue<string>(), out var running):
                         await running.CancelAsync();
                         break;
                     case null when message["result"] is { } served:
@@ -133,11 +133,11 @@ internal static class ServeCommand
             }
         }
 
-        private async Task DoAsync(JsonNode task, CancellationToken cancellationToken)
+        private async Task ExecuteTaskAsync(JsonNode task, CancellationToken cancellationToken)
         {
             var id = task["taskId"]!.GetValue<string>();
-            using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            if (!_running.TryAdd(id, ended))
+            using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            if (!_running.TryAdd(id, cancellation))
             {
                 // The task started before the connection was lost and is still running.
                 return;
@@ -145,16 +145,16 @@ internal static class ServeCommand
 
             try
             {
-                var (output, error) = await RunProgramAsync(task, program, ended.Token);
-                if (!ended.IsCancellationRequested)
+                var (output, error) = await RunProgramAsync(task, program, cancellation.Token);
+                if (!cancellation.IsCancellationRequested)
                 {
-                    await Console.Error.WriteLineAsync($"{id}: {(error is null ? "done" : Print.OnOneLine(error))}");
-                    await HandOverAsync(id, output, error, cancellationToken);
+                    await Console.Error.WriteLineAsync($"{id}: {(error is null ? "done" : Print.EscapeLine(error))}");
+                    await SubmitResultAsync(id, output, error, cancellationToken);
                 }
             }
             catch (Exception e) when (e is CommandException or OperationCanceledException)
             {
-                await Console.Error.WriteLineAsync($"{id}: {Print.OnOneLine(e.Message)}");
+                await Console.Error.WriteLineAsync($"{id}: {Print.EscapeLine(e.Message)}");
             }
             finally
             {
@@ -162,20 +162,20 @@ internal static class ServeCommand
             }
         }
 
-        private async Task HandOverAsync(string id, JsonNode? output, string? error, CancellationToken cancellationToken)
+        private async Task SubmitResultAsync(string id, JsonNode? output, string? error, CancellationToken cancellationToken)
         {
-            var (method, name, what) = error is null ? ("recursive.complete", "output", output) : ("recursive.fail", "error", (JsonNode?)error);
+            var (method, name, value) = error is null ? ("recursive.complete", "output", output) : ("recursive.fail", "error", (JsonNode?)error);
             while (true)
             {
                 try
                 {
                     using var client = ApiClient.ForDataDirectory(data);
-                    await client.CallAsync(method, new JsonObject { ["taskId"] = id, [name] = what?.DeepClone() }, cancellationToken);
+                    await client.CallAsync(method, new JsonObject { ["taskId"] = id, [name] = value?.DeepClone() }, cancellationToken);
                     return;
                 }
-                catch (Exception e) when (IsAway(e))
+                catch (Exception e) when (IsPeerUnavailable(e))
                 {
-                    await Task.Delay(Pause, cancellationToken);
+                    await Task.Delay(RetryDelay, cancellationToken);
                 }
             }
         }
@@ -198,11 +198,11 @@ internal static class ServeCommand
         catch (System.ComponentModel.Win32Exception e)
         {
             // The exception message reveals details of this machine, so print it locally and do not return it to the caller.
-            await Console.Error.WriteLineAsync(Print.OnOneLine(e.Message));
+            await Console.Error.WriteLineAsync(Print.EscapeLine(e.Message));
             return (null, "The agent's program could not be started.");
         }
 
-        using var ended = cancellationToken.UnsafeRegister(_ => process.Kill(entireProcessTree: true), null);
+        using var killOnCancel = cancellationToken.UnsafeRegister(_ => process.Kill(entireProcessTree: true), null);
         var (output, errors) = (process.StandardOutput.ReadToEndAsync(CancellationToken.None), process.StandardError.ReadToEndAsync(CancellationToken.None));
         try
         {
@@ -217,14 +217,14 @@ internal static class ServeCommand
         await process.WaitForExitAsync(CancellationToken.None);
         if (process.ExitCode != 0)
         {
-            var why = (await errors).Trim();
-            return (null, why.Length == 0 ? $"The program exited with code {process.ExitCode}." : why[^Math.Min(why.Length, MaxErrorCharacters)..]);
+            var errorText = (await errors).Trim();
+            return (null, errorText.Length == 0 ? $"The program exited with code {process.ExitCode}." : errorText[^Math.Min(errorText.Length, MaxErrorCharacters)..]);
         }
 
-        return (OutputOf((await output).TrimEnd()), null);
+        return (ParseOutput((await output).TrimEnd()), null);
     }
 
-    private static JsonNode? OutputOf(string text)
+    private static JsonNode? ParseOutput(string text)
     {
         try
         {

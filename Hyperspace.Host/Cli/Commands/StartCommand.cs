@@ -34,7 +34,7 @@ internal static class StartCommand
             command.Add(option);
         }
 
-        return command.Does(
+        return command.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 if (parsed.GetValue(detach))
@@ -42,7 +42,7 @@ internal static class StartCommand
                     return await DetachAsync(parsed, options, cancellationToken);
                 }
 
-                BackgroundPeer.LeaveSession();
+                BackgroundPeer.DetachFromTerminal();
                 var (peerOptions, port) = options.Read(parsed);
                 using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
                 if (parsed.GetValue(stopWithStdin))
@@ -58,10 +58,10 @@ internal static class StartCommand
                         return 0;
                     }
 
-                    BackgroundPeer.Remember(peerOptions.DataDirectory, [.. parsed.Tokens.Select(t => t.Value).SkipWhile(t => t != Name).Skip(1)]);
-                    Announce(peer, parsed.GetValue(CommonOptions.Json));
+                    BackgroundPeer.SaveOptions(peerOptions.DataDirectory, [.. parsed.Tokens.Select(t => t.Value).SkipWhile(t => t != Name).Skip(1)]);
+                    PrintReady(peer, parsed.GetValue(CommonOptions.Json));
                     await peer.RunAsync(stop.Token);
-                    if (!peer.IsReplaced)
+                    if (!peer.HasLostLeadership)
                     {
                         return 0;
                     }
@@ -85,10 +85,10 @@ internal static class StartCommand
         }
 
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-        var others = parsed.Tokens.Select(t => t.Value).Where(t => t is not (Name or "--detach" or "-d"));
-        using (Waiting.For("Starting the peer and replaying its journals"))
+        var arguments = parsed.Tokens.Select(t => t.Value).Where(t => t is not (Name or "--detach" or "-d"));
+        using (ProgressIndicator.Start("Starting the peer and replaying its journals"))
         {
-            if (!await BackgroundPeer.StartAsync(data, others, cancellationToken))
+            if (!await BackgroundPeer.StartAsync(data, arguments, cancellationToken))
             {
                 throw new CommandException($"A peer is already running on {data}. Run 'hyperspace status' to see its status.");
             }
@@ -109,24 +109,24 @@ internal static class StartCommand
     /// <summary>Starts the peer. Returns null if the process was stopped while it was a follower, which is a normal exit.</summary>
     private static async Task<PeerProcess?> StartAsync(PeerOptions options, int port, LogSettings log, CancellationToken stop)
     {
-        var hasStoodBy = false;
+        var wasFollower = false;
         try
         {
-            return await PeerProcess.StartAsync(options, port, log, stop, active =>
+            return await PeerProcess.StartAsync(options, port, log, stop, leader =>
             {
-                hasStoodBy = true;
+                wasFollower = true;
                 Console.Error.WriteLine(
-                    $"Running as a follower. The leader is {(active is null ? "another process" : $"process {active.ProcessId} on {active.Host}")}."
+                    $"Running as a follower. The leader is {(leader is null ? "another process" : $"process {leader.ProcessId} on {leader.Host}")}."
                 );
             });
         }
-        catch (CommandException) when (hasStoodBy && stop.IsCancellationRequested)
+        catch (CommandException) when (wasFollower && stop.IsCancellationRequested)
         {
             return null;
         }
     }
 
-    private static void Announce(PeerProcess peer, bool json)
+    private static void PrintReady(PeerProcess peer, bool json)
     {
         if (json)
         {
@@ -154,9 +154,9 @@ internal static class StartCommand
             Console.Out.WriteLine($"listen  {address}");
         }
 
-        if (peer.PayUrl is { } shop)
+        if (peer.PayUrl is { } payUrl)
         {
-            Console.Out.WriteLine($"pay     {shop}pay/{{toolId}}");
+            Console.Out.WriteLine($"pay     {payUrl}pay/{{toolId}}");
         }
 
         if (peer.RemoteAddress is { } remote)

@@ -12,34 +12,34 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class StatusCommand
 {
     public static Command Create() =>
-        new Command("status", "Show the peer's identity and status.").Asks(
+        new Command("status", "Show the peer's identity and status.").WithApiCall(
             async (_, client, ct) =>
             {
                 var info = await client.CallAsync("node.info", null, ct);
                 info!["health"] = await client.CallAsync("node.health", null, ct);
-                info["findings"] = JsonSerializer.SerializeToNode((await DoctorCommand.AskAsync(client, ct)).Findings, ApiJson.Options);
+                info["findings"] = JsonSerializer.SerializeToNode((await DoctorCommand.GetDiagnosisAsync(client, ct)).Findings, ApiJson.Options);
                 return info;
             },
-            Write
+            PrintStatus
         );
 
     /// <summary>Prints the peer's status. Only unhealthy components are listed.</summary>
-    private static void Write(JsonNode? info)
+    private static void PrintStatus(JsonNode? info)
     {
         var health = info!["health"]!;
         info["health"] = health["status"]!.DeepClone();
-        foreach (var (name, part) in health["parts"]!.AsObject().Where(part => part.Value!["reason"] is not null))
+        foreach (var (name, component) in health["parts"]!.AsObject().Where(component => component.Value!["reason"] is not null))
         {
-            info[name] = $"{part!["status"]}: {part["reason"]}";
+            info[name] = $"{component!["status"]}: {component["reason"]}";
         }
 
-        var underway = info["underway"].Deserialize<IReadOnlyList<LongWork>>(ApiJson.Options)!;
+        var inProgress = info["underway"].Deserialize<IReadOnlyList<LongWork>>(ApiJson.Options)!;
         var findings = info["findings"]!.AsArray().Count;
         info.AsObject().Remove("underway");
         info.AsObject().Remove("findings");
-        if (underway.Count > 0)
+        if (inProgress.Count > 0)
         {
-            info["underway"] = Underway.InWords(underway);
+            info["underway"] = LongRunningWork.Format(inProgress);
         }
 
         if (findings > 0)

@@ -14,7 +14,7 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace task</c> command, which delegates tasks to other agents and serves their tasks.</summary>
 internal static class TaskCommand
 {
-    private static readonly TimeSpan LongestCall = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan LongPollTimeout = TimeSpan.FromMinutes(5);
     private static readonly JsonSerializerOptions Indented = new(JsonText.Plain) { WriteIndented = true };
 
     public static Command Create() =>
@@ -23,87 +23,87 @@ internal static class TaskCommand
     private static Command Run()
     {
         var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
-        var type = new Option<string?>("--type") { Description = ApiRecord.HelpOf<RecursiveRun>(nameof(RecursiveRun.TaskType)) };
+        var type = new Option<string?>("--type") { Description = ApiRecord.GetHelp<RecursiveRun>(nameof(RecursiveRun.TaskType)) };
         var plan = new Option<FileInfo?>("--plan") { Description = "A JSON file with the steps of a plan (default: none)." };
         var budget = new Option<string?>("--budget")
         {
             Description = "The maximum cost, in USDC (default: the session's remaining budget, or 0 without --session).",
         };
-        budget.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
+        budget.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         var session = new Option<string?>("--session") { Description = "The session that pays for the task (default: none)." };
         var timeout = new Option<int>("--timeout") { Description = "The timeout for the whole task, in seconds.", DefaultValueFactory = _ => 600 };
-        var later = new Option<bool>("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
-        return new Command("run", "Delegate a task to other agents.") { task, type, plan, budget, session, timeout, later }.Asks(
+        var noWait = new Option<bool>("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
+        return new Command("run", "Delegate a task to other agents.") { task, type, plan, budget, session, timeout, noWait }.WithApiCall(
             async (parsed, client, ct) =>
             {
-                var begun = await client.CallAsync(
+                var started = await client.CallAsync(
                     "recursive.run",
                     new JsonObject
                     {
-                        ["task"] = JsonOrText(parsed.GetValue(task)!),
+                        ["task"] = ParseJsonOrString(parsed.GetValue(task)!),
                         ["taskType"] = parsed.GetValue(type),
-                        ["plan"] = parsed.GetValue(plan) is { } file ? PlanOf(file) : null,
-                        ["budget"] = parsed.GetValue(budget) is { } most ? decimal.Parse(most, CultureInfo.InvariantCulture) : null,
+                        ["plan"] = parsed.GetValue(plan) is { } file ? ReadPlan(file) : null,
+                        ["budget"] = parsed.GetValue(budget) is { } maxCost ? decimal.Parse(maxCost, CultureInfo.InvariantCulture) : null,
                         ["sessionId"] = parsed.GetValue(session),
                         ["timeoutMs"] = parsed.GetValue(timeout) * 1000,
                         ["wait"] = false,
                     },
                     ct
                 );
-                return parsed.GetValue(later) ? begun : await EndOfAsync(client, begun!["taskId"]!.GetValue<string>(), ct);
+                return parsed.GetValue(noWait) ? started : await WaitForCompletionAsync(client, started!["taskId"]!.GetValue<string>(), ct);
             },
             PrintTask,
-            CodeOf
+            GetExitCode
         );
     }
 
     private static Command Plan()
     {
         var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
-        return new Command("plan", "Generate a plan with the peer's planner model, without starting the task. Save the output and pass it to 'task run --plan'.") { task }.Asks(
-            (parsed, client, ct) => client.CallAsync("recursive.plan", new JsonObject { ["task"] = JsonOrText(parsed.GetValue(task)!) }, ct),
+        return new Command("plan", "Generate a plan with the peer's planner model, without starting the task. Save the output and pass it to 'task run --plan'.") { task }.WithApiCall(
+            (parsed, client, ct) => client.CallAsync("recursive.plan", new JsonObject { ["task"] = ParseJsonOrString(parsed.GetValue(task)!) }, ct),
             plan => Print.Lines(plan!.ToJsonString(Indented))
         );
     }
 
     private static Command Get()
     {
-        var (id, wait) = (TaskId(), new Option<bool>("--wait") { Description = "Wait for the task to finish." });
-        return new Command("get", "Show a task's status and result.") { id, wait }.Asks(
+        var (id, wait) = (CreateTaskIdArgument(), new Option<bool>("--wait") { Description = "Wait for the task to finish." });
+        return new Command("get", "Show a task's status and result.") { id, wait }.WithApiCall(
             (parsed, client, ct) =>
                 parsed.GetValue(wait)
-                    ? EndOfAsync(client, parsed.GetValue(id)!, ct)
+                    ? WaitForCompletionAsync(client, parsed.GetValue(id)!, ct)
                     : client.CallAsync("recursive.get", new JsonObject { ["taskId"] = parsed.GetValue(id) }, ct),
             PrintTask,
-            CodeOf
+            GetExitCode
         );
     }
 
     private static Command List() =>
-        new Command("list", "List this peer's tasks, newest first.").Asks(
+        new Command("list", "List this peer's tasks, newest first.").WithApiCall(
             (_, client, ct) => client.CallAsync("recursive.list", null, ct),
             tasks => Print.Table(tasks, ["taskId", "status", "taskType", "startedAt", "endedAt"])
         );
 
     private static Command Cancel()
     {
-        var id = TaskId();
-        return new Command("cancel", "Cancel a task and all its subtasks.") { id }.Asks(
+        var id = CreateTaskIdArgument();
+        return new Command("cancel", "Cancel a task and all its subtasks.") { id }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("recursive.cancel", new JsonObject { ["taskId"] = parsed.GetValue(id) }, ct),
             PrintTask
         );
     }
 
     /// <summary>Long-polls until a task finishes, because a task can outlast the timeout of a single API call.</summary>
-    private static async Task<JsonNode?> EndOfAsync(ApiClient client, string taskId, CancellationToken cancellationToken)
+    private static async Task<JsonNode?> WaitForCompletionAsync(ApiClient client, string taskId, CancellationToken cancellationToken)
     {
         while (true)
         {
-            using var once = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            once.CancelAfter(LongestCall);
+            using var pollTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            pollTimeout.CancelAfter(LongPollTimeout);
             try
             {
-                return await client.CallAsync("recursive.get", new JsonObject { ["taskId"] = taskId, ["wait"] = true }, once.Token);
+                return await client.CallAsync("recursive.get", new JsonObject { ["taskId"] = taskId, ["wait"] = true }, pollTimeout.Token);
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
@@ -112,9 +112,9 @@ internal static class TaskCommand
         }
     }
 
-    private static Argument<string> TaskId() => new("TASK") { Description = "The task ID, as printed by 'hyperspace task run'." };
+    private static Argument<string> CreateTaskIdArgument() => new("TASK") { Description = "The task ID, as printed by 'hyperspace task run'." };
 
-    private static int CodeOf(JsonNode? task) => task!["status"]!.GetValue<string>() == "failed" ? 1 : 0;
+    private static int GetExitCode(JsonNode? task) => task!["status"]!.GetValue<string>() == "failed" ? 1 : 0;
 
     private static void PrintTask(JsonNode? task)
     {
@@ -132,11 +132,11 @@ internal static class TaskCommand
 
         var error = task["error"]?.GetValue<string>();
         Console.Error.WriteLine(
-            $"{task["taskId"]}: {status}, {task["spent"]} of {task["budget"]} USDC spent{(error is null ? "" : $". {Print.OnOneLine(error)}")}"
+            $"{task["taskId"]}: {status}, {task["spent"]} of {task["budget"]} USDC spent{(error is null ? "" : $". {Print.EscapeLine(error)}")}"
         );
     }
 
-    private static JsonNode? PlanOf(FileInfo file)
+    private static JsonNode? ReadPlan(FileInfo file)
     {
         try
         {
@@ -149,7 +149,7 @@ internal static class TaskCommand
     }
 
     /// <summary>Parses the input as JSON if it is a valid object or array. Otherwise returns the input as a string.</summary>
-    private static JsonNode? JsonOrText(string text)
+    private static JsonNode? ParseJsonOrString(string text)
     {
         try
         {

@@ -22,23 +22,23 @@ internal static class ToolsCommand
     private static Command Tools()
     {
         var tools = new Command("tools", "List and manage the tools that this peer offers.") { List(), Add(), Price(), Remove(), Import() };
-        return tools.Asks(AskForList, PrintList);
+        return tools.WithApiCall(ListToolsAsync, PrintList);
     }
 
-    private static Command List() => new Command("list", "List the tools that this peer offers.").Asks(AskForList, PrintList);
+    private static Command List() => new Command("list", "List the tools that this peer offers.").WithApiCall(ListToolsAsync, PrintList);
 
     private static Command Add()
     {
-        var name = new Argument<string>("NAME") { Description = ApiRecord.HelpOf<ToolRegister>(nameof(ToolRegister.Name)) };
-        var description = new Argument<string>("DESCRIPTION") { Description = ApiRecord.HelpOf<ToolRegister>(nameof(ToolRegister.Description)) };
+        var name = new Argument<string>("NAME") { Description = ApiRecord.GetHelp<ToolRegister>(nameof(ToolRegister.Name)) };
+        var description = new Argument<string>("DESCRIPTION") { Description = ApiRecord.GetHelp<ToolRegister>(nameof(ToolRegister.Description)) };
         var url = new Option<string?>("--url") { Description = "The URL of the HTTP server that implements the tool. Parameters are posted to this URL (see docs/tools.md). "
             + "Required unless --builtin is specified." };
-        var header = KeyValues("--header", ':', "A header to send with each request, such as 'Authorization: Bearer …'. Can be repeated.");
-        var builtin = new Option<string?>("--builtin") { Description = ApiRecord.HelpOf<ToolProvider>(nameof(ToolProvider.Tool)) };
+        var header = CreateKeyValueOption("--header", ':', "A header to send with each request, such as 'Authorization: Bearer …'. Can be repeated.");
+        var builtin = new Option<string?>("--builtin") { Description = ApiRecord.GetHelp<ToolProvider>(nameof(ToolProvider.Tool)) };
         var folder = new Option<DirectoryInfo?>("--folder") { Description = "With --builtin, the folder whose files callers may read (default: none)." };
         var schema = new Option<FileInfo?>("--schema") { Description = "A file with the JSON Schema of the tool's parameters (default: accept any object)." };
-        var tokens = new Option<int>("--per-tokens") { Description = ApiRecord.HelpOf<ToolRegister>(nameof(ToolRegister.PerTokens)) };
-        var (price, tags) = (PriceOption(), Tags());
+        var tokens = new Option<int>("--per-tokens") { Description = ApiRecord.GetHelp<ToolRegister>(nameof(ToolRegister.PerTokens)) };
+        var (price, tags) = (CreatePriceOption(), CreateCapabilityOption());
         var command = new Command("add", "Offer a tool that is backed by your HTTP server or by a built-in tool.")
         {
             name,
@@ -52,11 +52,11 @@ internal static class ToolsCommand
             price,
             tags,
         };
-        return command.Asks(
+        return command.WithApiCall(
             async (parsed, client, ct) =>
             {
-                var (server, inside) = (parsed.GetValue(url), parsed.GetValue(builtin));
-                if (server is null == inside is null)
+                var (server, builtinName) = (parsed.GetValue(url), parsed.GetValue(builtin));
+                if (server is null == builtinName is null)
                 {
                     throw CommandException.Usage(
                         "Specify exactly one of --url (the HTTP server that implements the tool) or --builtin (the name of a built-in tool)."
@@ -69,16 +69,16 @@ internal static class ToolsCommand
                     {
                         ["name"] = parsed.GetValue(name),
                         ["description"] = parsed.GetValue(description),
-                        ["inputSchema"] = parsed.GetValue(schema) is { } file ? SchemaOf(file) : [],
-                        ["capabilities"] = Texts(parsed.GetValue(tags)!),
-                        ["price"] = parsed.GetValue(price) is { } amount ? Amount(amount) : null,
+                        ["inputSchema"] = parsed.GetValue(schema) is { } file ? ReadSchema(file) : [],
+                        ["capabilities"] = ToJsonArray(parsed.GetValue(tags)!),
+                        ["price"] = parsed.GetValue(price) is { } amount ? ParseAmount(amount) : null,
                         ["perTokens"] = parsed.GetValue(tokens),
                         ["provider"] = new JsonObject
                         {
                             ["type"] = server is null ? "builtin" : "http",
                             ["url"] = server,
-                            ["headers"] = Pairs(parsed.GetValue(header)!, ':'),
-                            ["tool"] = inside,
+                            ["headers"] = ParseKeyValues(parsed.GetValue(header)!, ':'),
+                            ["tool"] = builtinName,
                             ["folder"] = parsed.GetValue(folder)?.FullName,
                         },
                     },
@@ -90,23 +90,23 @@ internal static class ToolsCommand
     }
 
     private static void PrintOffered(JsonNode? toolId, string? price) =>
-        Console.Out.WriteLine($"Offered as {toolId} {(Amount(price ?? "0").GetValue<decimal>() == 0 ? "free of charge" : $"for {price} USDC")}.");
+        Console.Out.WriteLine($"Offered as {toolId} {(ParseAmount(price ?? "0").GetValue<decimal>() == 0 ? "free of charge" : $"for {price} USDC")}.");
 
     private static Command Price()
     {
-        var (name, price) = (Named(), new Argument<string>("PRICE") { Description = "The new price, in the tool's existing unit (per call or per number of tokens). Use 0 to make the tool free." });
-        price.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
-        return new Command("price", "Change a tool's price.") { name, price }.Asks(
+        var (name, price) = (CreateNameArgument(), new Argument<string>("PRICE") { Description = "The new price, in the tool's existing unit (per call or per number of tokens). Use 0 to make the tool free." });
+        price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
+        return new Command("price", "Change a tool's price.") { name, price }.WithApiCall(
             (parsed, client, ct) =>
-                client.CallAsync("tool.price", new JsonObject { ["name"] = parsed.GetValue(name), ["price"] = Amount(parsed.GetValue(price)) }, ct),
+                client.CallAsync("tool.price", new JsonObject { ["name"] = parsed.GetValue(name), ["price"] = ParseAmount(parsed.GetValue(price)) }, ct),
             (parsed, result) => Console.Out.WriteLine($"{result!["toolId"]} now costs {parsed.GetValue(price)}. Callers are never charged more than the price that they approved.")
         );
     }
 
     private static Command Remove()
     {
-        var name = Named();
-        return new Command("remove", "Stop offering a tool.") { name }.Asks(
+        var name = CreateNameArgument();
+        return new Command("remove", "Stop offering a tool.") { name }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("tool.unregister", new JsonObject { ["name"] = parsed.GetValue(name) }, ct),
             result => Console.Out.WriteLine($"Removed {result!["toolId"]}.")
         );
@@ -126,13 +126,13 @@ internal static class ToolsCommand
                     + "'*' offers all tools, including tools that write or delete data. Omit this option to list the available tools.",
             DefaultValueFactory = _ => [],
         };
-        var environment = KeyValues("--env", '=', "An environment variable for the server command, such as TOKEN=…. Can be repeated.");
-        var header = KeyValues("--header", ':', "A header to send with each request to the server's URL, such as 'Authorization: Bearer …'. Can be repeated.");
+        var environment = CreateKeyValueOption("--env", '=', "An environment variable for the server command, such as TOKEN=…. Can be repeated.");
+        var header = CreateKeyValueOption("--header", ':', "A header to send with each request to the server's URL, such as 'Authorization: Bearer …'. Can be repeated.");
         var stateless = new Option<bool>("--stateless")
         {
             Description = "Declare that the server command has no state between calls, so that this peer's follower processes can also run it.",
         };
-        var (price, tags) = (PriceOption(), Tags());
+        var (price, tags) = (CreatePriceOption(), CreateCapabilityOption());
         return new Command("import", "Offer tools from an MCP server. Importing the same server again replaces the previous selection.")
         {
             server,
@@ -142,30 +142,30 @@ internal static class ToolsCommand
             stateless,
             price,
             tags,
-        }.Asks(
+        }.WithApiCall(
             (parsed, client, ct) =>
             {
-                var given = parsed.GetValue(server)!;
+                var serverArguments = parsed.GetValue(server)!;
                 var isUrl =
-                    given[0].StartsWith("http://", StringComparison.OrdinalIgnoreCase) || given[0].StartsWith("https://", StringComparison.OrdinalIgnoreCase);
+                    serverArguments[0].StartsWith("http://", StringComparison.OrdinalIgnoreCase) || serverArguments[0].StartsWith("https://", StringComparison.OrdinalIgnoreCase);
                 return client.CallAsync(
                     "bridge.registerMCPServer",
                     new JsonObject
                     {
-                        ["url"] = isUrl ? given[0] : $"stdio://{given[0]}",
-                        ["args"] = Texts(given[1..]),
-                        ["env"] = Pairs(parsed.GetValue(environment)!, '='),
-                        ["headers"] = Pairs(parsed.GetValue(header)!, ':'),
-                        ["tools"] = Texts(parsed.GetValue(tool)!),
+                        ["url"] = isUrl ? serverArguments[0] : $"stdio://{serverArguments[0]}",
+                        ["args"] = ToJsonArray(serverArguments[1..]),
+                        ["env"] = ParseKeyValues(parsed.GetValue(environment)!, '='),
+                        ["headers"] = ParseKeyValues(parsed.GetValue(header)!, ':'),
+                        ["tools"] = ToJsonArray(parsed.GetValue(tool)!),
                         ["stateless"] = parsed.GetValue(stateless),
-                        ["price"] = parsed.GetValue(price) is { } amount ? Amount(amount) : null,
-                        ["capabilities"] = Texts(parsed.GetValue(tags)!),
+                        ["price"] = parsed.GetValue(price) is { } amount ? ParseAmount(amount) : null,
+                        ["capabilities"] = ToJsonArray(parsed.GetValue(tags)!),
                     },
                     ct
                 );
             },
             (parsed, result) => PrintImported(result, parsed.GetValue(price)),
-            waiting: "Starting the MCP server (npx and uvx download it on first use)"
+            progressMessage: "Starting the MCP server (npx and uvx download it on first use)"
         );
     }
 
@@ -174,7 +174,7 @@ internal static class ToolsCommand
         if (result!["available"] is JsonArray available)
         {
             Console.Out.WriteLine("No tools are offered yet. Use --tool to select the tools that other peers may call:");
-            available.ToList().ForEach(name => Console.Out.WriteLine($"  {Print.OnOneLine(name!.GetValue<string>())}"));
+            available.ToList().ForEach(name => Console.Out.WriteLine($"  {Print.EscapeLine(name!.GetValue<string>())}"));
         }
 
         foreach (var id in result["toolIds"]!.AsArray())
@@ -189,7 +189,7 @@ internal static class ToolsCommand
 
         foreach (var skipped in result["skipped"]!.AsArray())
         {
-            Console.Error.WriteLine(Print.OnOneLine(skipped!.GetValue<string>()));
+            Console.Error.WriteLine(Print.EscapeLine(skipped!.GetValue<string>()));
         }
     }
 
@@ -197,9 +197,9 @@ internal static class ToolsCommand
     {
         var by = new Option<string>("--by") { Description = "Group the income by tool, buyer or day.", DefaultValueFactory = _ => "tool" };
         by.AcceptOnlyFromAmong("tool", "buyer", "day");
-        var since = new Option<DateOnly?>("--since") { Description = "Only include income from this UTC date on, such as 2026-12-31 (default: all time).", CustomParser = DayOf };
+        var since = new Option<DateOnly?>("--since") { Description = "Only include income from this UTC date on, such as 2026-12-31 (default: all time).", CustomParser = ParseDate };
         var limit = new Option<int>("--limit") { Description = "The maximum number of rows. The largest amounts or the newest days are shown.", DefaultValueFactory = _ => 100 };
-        return new Command("income", "Show this peer's income, net of refunds.") { by, since, limit }.Asks(
+        return new Command("income", "Show this peer's income, net of refunds.") { by, since, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "ledger.income",
@@ -215,35 +215,35 @@ internal static class ToolsCommand
         );
     }
 
-    private static DateOnly? DayOf(ArgumentResult given)
+    private static DateOnly? ParseDate(ArgumentResult argument)
     {
-        if (DateOnly.TryParse(given.Tokens[0].Value, CultureInfo.InvariantCulture, out var day))
+        if (DateOnly.TryParse(argument.Tokens[0].Value, CultureInfo.InvariantCulture, out var day))
         {
             return day;
         }
 
-        given.AddError($"Invalid date '{given.Tokens[0].Value}'. Specify a date such as 2026-12-31.");
+        argument.AddError($"Invalid date '{argument.Tokens[0].Value}'. Specify a date such as 2026-12-31.");
         return null;
     }
 
-    private static Task<JsonNode?> AskForList(ParseResult parsed, ApiClient client, CancellationToken cancellationToken) =>
+    private static Task<JsonNode?> ListToolsAsync(ParseResult parsed, ApiClient client, CancellationToken cancellationToken) =>
         client.CallAsync("tool.list", null, cancellationToken);
 
     private static void PrintList(JsonNode? result) => Print.Table(result, Columns);
 
-    private static Argument<string> Named() => new("NAME") { Description = ApiRecord.HelpOf<ToolUnregister>(nameof(ToolUnregister.Name)) };
+    private static Argument<string> CreateNameArgument() => new("NAME") { Description = ApiRecord.GetHelp<ToolUnregister>(nameof(ToolUnregister.Name)) };
 
-    private static Option<string> PriceOption()
+    private static Option<string> CreatePriceOption()
     {
         var price = new Option<string>("--price") { Description = "The price per call, in USDC (default: free for a new tool)." };
-        price.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
+        price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         return price;
     }
 
-    private static Option<string[]> Tags() =>
+    private static Option<string[]> CreateCapabilityOption() =>
         new("--capability") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };
 
-    private static Option<string[]> KeyValues(string name, char separator, string description)
+    private static Option<string[]> CreateKeyValueOption(string name, char separator, string description)
     {
         var option = new Option<string[]>(name) { Description = description, DefaultValueFactory = _ => [] };
         option.Validators.Add(r =>
@@ -257,15 +257,15 @@ internal static class ToolsCommand
         return option;
     }
 
-    private static JsonNode Amount(string? text) => decimal.Parse(text!, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture);
+    private static JsonNode ParseAmount(string? text) => decimal.Parse(text!, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture);
 
-    private static JsonArray Texts(IEnumerable<string> texts) => [.. texts.Select(text => (JsonNode?)text)];
+    private static JsonArray ToJsonArray(IEnumerable<string> values) => [.. values.Select(text => (JsonNode?)text)];
 
-    private static JsonObject? Pairs(IReadOnlyCollection<string> texts, char separator) =>
-        texts.Count == 0
+    private static JsonObject? ParseKeyValues(IReadOnlyCollection<string> values, char separator) =>
+        values.Count == 0
             ? null
             : new JsonObject(
-                texts.Select(text =>
+                values.Select(text =>
                     KeyValuePair.Create(
                         text[..text.IndexOf(separator, StringComparison.Ordinal)].Trim(),
                         (JsonNode?)text[(text.IndexOf(separator, StringComparison.Ordinal) + 1)..].Trim()
@@ -273,7 +273,7 @@ internal static class ToolsCommand
                 )
             );
 
-    private static JsonObject SchemaOf(FileInfo file)
+    private static JsonObject ReadSchema(FileInfo file)
     {
         try
         {

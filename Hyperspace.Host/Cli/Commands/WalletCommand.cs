@@ -15,12 +15,12 @@ internal static class WalletCommand
     private const int MaxFailuresPrinted = 20;
 
     // Allow more nesting than a single vector may have, so that an overly deep vector fails by itself instead of failing the whole file.
-    private static readonly JsonDocumentOptions Reading = new() { MaxDepth = 4096 };
+    private static readonly JsonDocumentOptions VectorFileOptions = new() { MaxDepth = 4096 };
 
     public static Command Create()
     {
         var command = new Command("wallet", "Show the wallet address, creating the key if it does not exist.") { VerifyTyped() };
-        return command.Does(
+        return command.WithHandler(
             (parsed, _) =>
             {
                 var fields = new JsonObject
@@ -38,7 +38,7 @@ internal static class WalletCommand
     private static Command VerifyTyped()
     {
         var file = new Option<FileInfo>("--file") { Description = "A JSON file of test vectors: {vectors, malleability?, mustReject?}.", Required = true };
-        return new Command("verify-typed", "Verify this peer's EIP-712 hashing and signing against test vectors.") { file }.Does(
+        return new Command("verify-typed", "Verify this peer's EIP-712 hashing and signing against test vectors.") { file }.WithHandler(
             async (parsed, ct) =>
             {
                 var path = parsed.GetValue(file)!;
@@ -90,7 +90,7 @@ internal static class WalletCommand
             }
 
             await using var stream = file.OpenRead();
-            using var document = await JsonDocument.ParseAsync(stream, Reading, cancellationToken);
+            using var document = await JsonDocument.ParseAsync(stream, VectorFileOptions, cancellationToken);
             return TypedDataVectors.Check(document.RootElement);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -12,21 +12,21 @@ namespace Hyperspace.Host.Cli.Common;
 /// </summary>
 internal static class CommonOptions
 {
-    private const string AtWork = "Waiting for the peer";
+    private const string DefaultProgressMessage = "Waiting for the peer";
 
     public static Option<DirectoryInfo> Data { get; } =
         new("--data")
         {
             Description = "The peer's data directory. [env: HYPERSPACE_DATA]",
             DefaultValueFactory = _ => new DirectoryInfo(PeerLocation.DefaultDataDirectory),
-            CustomParser = Folder,
+            CustomParser = ParseDirectory,
             Recursive = true,
         };
 
     public static Option<bool> Json { get; } = new("--json") { Description = "Print JSON instead of human-readable text.", Recursive = true };
 
     /// <summary>Sets a command's handler. A <see cref="CommandException"/> from the handler is printed as an error message and sets the exit code.</summary>
-    public static Command Does(this Command command, Func<ParseResult, CancellationToken, Task<int>> action)
+    public static Command WithHandler(this Command command, Func<ParseResult, CancellationToken, Task<int>> action)
     {
         command.SetAction(
             async (parsed, cancellationToken) =>
@@ -39,11 +39,11 @@ internal static class CommonOptions
                 }
                 catch (CommandException e)
                 {
-                    return Fail(e, parsed.GetValue(Json));
+                    return ReportFailure(e, parsed.GetValue(Json));
                 }
                 catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
                 {
-                    return Fail(new CommandException("The command was canceled before it completed."), parsed.GetValue(Json));
+                    return ReportFailure(new CommandException("The command was canceled before it completed."), parsed.GetValue(Json));
                 }
             }
         );
@@ -55,29 +55,29 @@ internal static class CommonOptions
     /// <param name="call">A function that makes the API call.</param>
     /// <param name="print">An action that prints the result as human-readable text.</param>
     /// <param name="exitCode">A function that maps the result to an exit code, or null to always exit with code 0.</param>
-    /// <param name="waiting">The progress message to show while a slow call is in flight.</param>
-    public static Command Asks(
+    /// <param name="progressMessage">The progress message to show while a slow call is in flight.</param>
+    public static Command WithApiCall(
         this Command command,
         Func<ParseResult, ApiClient, CancellationToken, Task<JsonNode?>> call,
         Action<JsonNode?> print,
         Func<JsonNode?, int>? exitCode = null,
-        string waiting = AtWork
-    ) => command.Asks(call, (_, result) => print(result), exitCode, waiting);
+        string progressMessage = DefaultProgressMessage
+    ) => command.WithApiCall(call, (_, result) => print(result), exitCode, progressMessage);
 
-    /// <inheritdoc cref="Asks(Command, Func{ParseResult, ApiClient, CancellationToken, Task{JsonNode?}}, Action{JsonNode?}, Func{JsonNode?, int}?, string)"/>
-    public static Command Asks(
+    /// <inheritdoc cref="WithApiCall(Command, Func{ParseResult, ApiClient, CancellationToken, Task{JsonNode?}}, Action{JsonNode?}, Func{JsonNode?, int}?, string)"/>
+    public static Command WithApiCall(
         this Command command,
         Func<ParseResult, ApiClient, CancellationToken, Task<JsonNode?>> call,
         Action<ParseResult, JsonNode?> print,
         Func<JsonNode?, int>? exitCode = null,
-        string waiting = AtWork
+        string progressMessage = DefaultProgressMessage
     ) =>
-        command.Does(
+        command.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 using var client = ApiClient.ForDataDirectory(parsed.GetValue(Data)!.FullName);
                 JsonNode? result;
-                using (Waiting.For(waiting))
+                using (ProgressIndicator.Start(progressMessage))
                 {
                     result = await call(parsed, client, cancellationToken);
                 }
@@ -97,7 +97,7 @@ internal static class CommonOptions
         );
 
     /// <summary>Prints a failure as JSON on stdout or as text on stderr, and returns the failure's exit code.</summary>
-    public static int Fail(CommandException failure, bool json)
+    public static int ReportFailure(CommandException failure, bool json)
     {
         if (json)
         {
@@ -110,14 +110,14 @@ internal static class CommonOptions
         }
         else
         {
-            Console.Error.WriteLine($"{failure.Code ?? "Error"}: {Print.OnOneLine(failure.Message)}");
+            Console.Error.WriteLine($"{failure.Code ?? "Error"}: {Print.EscapeLine(failure.Message)}");
         }
 
         return failure.ExitCode;
     }
 
     /// <summary>Parses a directory argument. Rejects an empty string, which usually comes from an unset shell variable.</summary>
-    public static DirectoryInfo? Folder(ArgumentResult argument)
+    public static DirectoryInfo? ParseDirectory(ArgumentResult argument)
     {
         if (argument.Tokens[0].Value is { Length: > 0 } name)
         {

@@ -11,7 +11,7 @@ namespace Hyperspace.Host.Cli.Common;
 internal static partial class MisspelledOptions
 {
     /// <summary>Adds the validator to the arguments of a command and all its subcommands.</summary>
-    public static void Refuse(Command command)
+    public static void AddValidators(Command command)
     {
         foreach (var argument in command.Arguments)
         {
@@ -23,37 +23,37 @@ internal static partial class MisspelledOptions
 
             argument.Validators.Add(result =>
             {
-                if (result.Tokens.FirstOrDefault(t => Option().IsMatch(t.Value)) is { } unknown && !Environment.GetCommandLineArgs().Contains("--"))
+                if (result.Tokens.FirstOrDefault(t => OptionPattern().IsMatch(t.Value)) is { } unknown && !Environment.GetCommandLineArgs().Contains("--"))
                 {
-                    var isCommand = argument.Arity.MaximumNumberOfValues > 1;
+                    var isVariadic = argument.Arity.MaximumNumberOfValues > 1;
                     result.AddError(
-                        NameSuggestions.Validate([unknown.Value], [.. OptionsOf(command)], "option")!
-                            + (isCommand ? $" To pass values that start with a dash, put -- before {argument.Name}." : "")
+                        NameSuggestions.Validate([unknown.Value], [.. GetOptionNames(command)], "option")!
+                            + (isVariadic ? $" To pass values that start with a dash, put -- before {argument.Name}." : "")
                     );
                 }
             });
         }
 
-        foreach (var inner in command.Subcommands)
+        foreach (var subcommand in command.Subcommands)
         {
-            Refuse(inner);
+            AddValidators(subcommand);
         }
     }
 
     /// <summary>Returns an error message that suggests the command or option closest to the first unmatched token, or null if none is close.</summary>
-    public static string? Unmatched(ParseResult parsed)
+    public static string? GetSuggestion(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
 
         // Echo only plain words, because other tokens may be passwords.
         var word = parsed.UnmatchedTokens is [var first, ..] && first.All(c => c is '-' || char.IsAsciiLetterLower(c)) ? first : "";
-        var (kind, names) = word.StartsWith('-') ? ("option", OptionsOf(command)) : ("command", command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name));
-        return word.Length > 0 && NameSuggestions.FindClosest(word, names) is { } meant ? $"Unknown {kind} '{word}'. Did you mean '{meant}'?" : null;
+        var (kind, names) = word.StartsWith('-') ? ("option", GetOptionNames(command)) : ("command", command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name));
+        return word.Length > 0 && NameSuggestions.FindClosest(word, names) is { } suggestion ? $"Unknown {kind} '{word}'. Did you mean '{suggestion}'?" : null;
     }
 
-    private static IEnumerable<string> OptionsOf(Command command) =>
+    private static IEnumerable<string> GetOptionNames(Command command) =>
         command.Options.Concat(command.Parents.OfType<Command>().SelectMany(parent => parent.Options.Where(o => o.Recursive))).Select(o => o.Name);
 
     [GeneratedRegex("^(--[A-Za-z].*|-[A-Za-z])$", RegexOptions.Singleline)]
-    private static partial Regex Option();
+    private static partial Regex OptionPattern();
 }

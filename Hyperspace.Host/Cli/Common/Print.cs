@@ -9,12 +9,12 @@ namespace Hyperspace.Host.Cli.Common;
 /// <summary>Prints JSON values as human-readable text.</summary>
 internal static class Print
 {
-    private const int MaxCell = 120;
+    private const int MaxCellLength = 120;
     private const int ZeroWidthNonJoiner = 0x200C;
     private const int ZeroWidthJoiner = 0x200D;
 
     /// <summary>A line width that is large enough to be effectively unlimited.</summary>
-    public const int Unlimited = 100_000;
+    public const int UnlimitedWidth = 100_000;
 
     /// <summary>Prints an object as one line of JSON or as a list of fields.</summary>
     public static void Fields(JsonObject fields, bool json)
@@ -60,27 +60,27 @@ internal static class Print
 
         foreach (var row in array)
         {
-            table.AddRow([.. columns.Select(c => new Spectre.Console.Text(Cell(row![c])))]);
+            table.AddRow([.. columns.Select(c => new Spectre.Console.Text(FormatCell(row![c])))]);
         }
 
         AnsiConsole.Write(table);
     }
 
     /// <summary>Prints untrusted multiline text. The text is escaped on a terminal, and unchanged if the output is redirected.</summary>
-    public static void Lines(string text) => Console.Out.WriteLine(Console.IsOutputRedirected ? text : OnLines(text));
+    public static void Lines(string text) => Console.Out.WriteLine(Console.IsOutputRedirected ? text : EscapeLines(text));
 
-    /// <summary>Escapes each line of untrusted text with <see cref="OnOneLine"/>, preserving line breaks and tabs.</summary>
-    internal static string OnLines(string text) =>
+    /// <summary>Escapes each line of untrusted text with <see cref="EscapeLine"/>, preserving line breaks and tabs.</summary>
+    internal static string EscapeLines(string text) =>
         string.Join(
             '\n',
-            text.Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n').Select(line => string.Join('\t', line.Split('\t').Select(OnOneLine)))
+            text.Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n').Select(line => string.Join('\t', line.Split('\t').Select(EscapeLine)))
         );
 
     /// <summary>
     /// Escapes untrusted text so that it stays on one line and cannot control the terminal. Line breaks, other control characters, invisible characters and
     /// bidirectional overrides become escape sequences. The zero-width joiners that some scripts need are preserved. <c>--json</c> prints the exact text.
     /// </summary>
-    internal static string OnOneLine(string text)
+    internal static string EscapeLine(string text)
     {
         var line = new StringBuilder(text.Length);
         foreach (var rune in text.EnumerateRunes())
@@ -110,21 +110,21 @@ internal static class Print
     private static IEnumerable<(string Name, string Value)> Flatten(string prefix, JsonObject fields) =>
         fields
             .Where(f => f.Value is not null)
-            .SelectMany(f => f.Value is JsonObject nested ? Flatten($"{prefix}{f.Key}.", nested) : [(OnOneLine(prefix + f.Key), Text(f.Value))]);
+            .SelectMany(f => f.Value is JsonObject nested ? Flatten($"{prefix}{f.Key}.", nested) : [(EscapeLine(prefix + f.Key), FormatValue(f.Value))]);
 
-    private static string Text(JsonNode? value) =>
+    private static string FormatValue(JsonNode? value) =>
         value switch
         {
             null => "",
-            JsonArray array => string.Join(", ", array.Select(Text)),
-            JsonValue scalar when scalar.TryGetValue<string>(out var s) => OnOneLine(s),
+            JsonArray array => string.Join(", ", array.Select(FormatValue)),
+            JsonValue scalar when scalar.TryGetValue<string>(out var s) => EscapeLine(s),
             JsonValue scalar when scalar.TryGetValue<DateTimeOffset>(out var time) => time.ToString("u", CultureInfo.InvariantCulture),
-            _ => OnOneLine(value.ToJsonString(JsonText.Plain)),
+            _ => EscapeLine(value.ToJsonString(JsonText.Plain)),
         };
 
-    private static string Cell(JsonNode? value)
+    private static string FormatCell(JsonNode? value)
     {
-        var text = Text(value);
-        return text.Length <= MaxCell ? text : text[..(MaxCell - 1)] + "…";
+        var text = FormatValue(value);
+        return text.Length <= MaxCellLength ? text : text[..(MaxCellLength - 1)] + "…";
     }
 }

@@ -10,7 +10,7 @@ namespace Hyperspace.Host.Cli.Common;
 /// </summary>
 internal static class ResultFiles
 {
-    private static readonly FrozenDictionary<string, string> Endings = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase)
+    private static readonly FrozenDictionary<string, string> ExtensionsByMediaType = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase)
     {
         ["image/png"] = ".png",
         ["image/jpeg"] = ".jpg",
@@ -33,12 +33,12 @@ internal static class ResultFiles
     }.ToFrozenDictionary(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Creates the <c>--out</c> option. Its validator creates the directory, so that an invalid path fails before anything is paid.</summary>
-    public static Option<DirectoryInfo?> OutOption()
+    public static Option<DirectoryInfo?> CreateOutOption()
     {
         var option = new Option<DirectoryInfo?>("--out")
         {
             Description = "The directory in which to save images, audio and other files from the result (default: the current directory).",
-            CustomParser = CommonOptions.Folder,
+            CustomParser = CommonOptions.ParseDirectory,
         };
         option.Validators.Add(r =>
         {
@@ -66,10 +66,10 @@ internal static class ResultFiles
     {
         foreach (var block in (blocks as JsonArray ?? []).OfType<JsonObject>())
         {
-            var (holder, member) = block["resource"] is JsonObject resource ? (resource, "blob") : (block, "data");
-            if (TextOf(holder, member) is { Length: > 0 } data)
+            var (container, member) = block["resource"] is JsonObject resource ? (resource, "blob") : (block, "data");
+            if (GetString(container, member) is { Length: > 0 } data)
             {
-                Save(data, TextOf(holder, "mimeType"), folder);
+                Save(data, GetString(container, "mimeType"), folder);
             }
         }
     }
@@ -85,8 +85,8 @@ internal static class ResultFiles
         try
         {
             var data = Convert.FromBase64String(base64);
-            var path = Write(data, Endings.GetValueOrDefault(type, ".bin"), folder?.FullName ?? Environment.CurrentDirectory);
-            Console.Out.WriteLine($"saved {path} ({(type.Length > 0 ? Print.OnOneLine(type) : "unknown type")}, {data.Length} bytes)");
+            var path = Write(data, ExtensionsByMediaType.GetValueOrDefault(type, ".bin"), folder?.FullName ?? Environment.CurrentDirectory);
+            Console.Out.WriteLine($"saved {path} ({(type.Length > 0 ? Print.EscapeLine(type) : "unknown type")}, {data.Length} bytes)");
         }
         catch (FormatException)
         {
@@ -94,41 +94,41 @@ internal static class ResultFiles
         }
     }
 
-    private static string Write(byte[] data, string ending, string folder)
+    private static string Write(byte[] data, string extension, string folder)
     {
         try
         {
-            return WriteNew(data, ending, folder);
+            return WriteNew(data, extension, folder);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // Fall back to the temporary directory, so that a paid result is not lost.
             try
             {
-                return WriteNew(data, ending, Path.GetTempPath());
+                return WriteNew(data, extension, Path.GetTempPath());
             }
-            catch (Exception again) when (again is IOException or UnauthorizedAccessException)
+            catch (Exception fallbackError) when (fallbackError is IOException or UnauthorizedAccessException)
             {
                 throw new CommandException($"Cannot save a result file in {folder} or {Path.GetTempPath()}: {e.Message}");
             }
         }
     }
 
-    private static string WriteNew(byte[] data, string ending, string folder)
+    private static string WriteNew(byte[] data, string extension, string folder)
     {
         for (var number = 1; ; number++)
         {
-            var path = Path.Combine(folder, $"result-{number}{ending}");
-            if (Create(path) is { } file)
+            var path = Path.Combine(folder, $"result-{number}{extension}");
+            if (TryCreateFile(path) is { } file)
             {
-                WriteWhole(file, data);
+                WriteOrDelete(file, data);
                 return path;
             }
         }
     }
 
     /// <summary>Writes all the data to a file, and deletes the file if the write fails.</summary>
-    private static void WriteWhole(FileStream file, byte[] data)
+    private static void WriteOrDelete(FileStream file, byte[] data)
     {
         try
         {
@@ -144,7 +144,7 @@ internal static class ResultFiles
         }
     }
 
-    private static FileStream? Create(string path)
+    private static FileStream? TryCreateFile(string path)
     {
         try
         {
@@ -156,5 +156,5 @@ internal static class ResultFiles
         }
     }
 
-    private static string? TextOf(JsonObject json, string name) => json[name] is JsonValue value && value.TryGetValue(out string? text) ? text : null;
+    private static string? GetString(JsonObject json, string name) => json[name] is JsonValue value && value.TryGetValue(out string? text) ? text : null;
 }

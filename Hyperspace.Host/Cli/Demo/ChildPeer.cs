@@ -14,14 +14,14 @@ namespace Hyperspace.Host.Cli.Demo;
 /// <param name="Bootstrap">The address of a bootstrap peer, or null for none.</param>
 /// <param name="Listen">The multiaddress to listen on.</param>
 /// <param name="Arguments">Additional arguments for the <c>start</c> command.</param>
-/// <param name="IsMortal">Whether the peer can be made to crash at a fault point.</param>
+/// <param name="IsFaultInjectionEnabled">Whether the peer can be made to crash at a fault point.</param>
 internal sealed record ChildPeerOptions(
     string Name,
     string DataDirectory,
     string? Bootstrap = null,
     string Listen = "/ip4/127.0.0.1/tcp/0",
     IReadOnlyList<string>? Arguments = null,
-    bool IsMortal = false
+    bool IsFaultInjectionEnabled = false
 )
 {
     /// <summary>The path of another build's <c>hyperspace.dll</c>, or null to run this build.</summary>
@@ -48,13 +48,13 @@ internal sealed class ChildPeer : IAsyncDisposable
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
     private readonly System.Diagnostics.Process _process;
     private readonly Task _draining;
-    private readonly string _fault;
+    private readonly string _faultFile;
     private bool _isDisposed;
 
     private ChildPeer(ChildPeerOptions options, System.Diagnostics.Process process, JsonNode ready, TimeSpan startUp, string logFile)
     {
         Name = options.Name;
-        _fault = FaultFile(options);
+        _faultFile = GetFaultFile(options);
         _process = process;
         _draining = process.StandardOutput.ReadToEndAsync();
         PeerId = ready["peerId"]!.GetValue<string>();
@@ -108,7 +108,7 @@ internal sealed class ChildPeer : IAsyncDisposable
         }
 
         var clock = Stopwatch.StartNew();
-        File.Delete(FaultFile(options));
+        File.Delete(GetFaultFile(options));
         var process = Start(options, arguments);
         DrainErrors(process, logFile);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -129,7 +129,7 @@ internal sealed class ChildPeer : IAsyncDisposable
     }
 
     /// <summary>Waits for the process to exit and returns its exit code.</summary>
-    public async Task<int> ExitedAsync(CancellationToken cancellationToken)
+    public async Task<int> WaitForExitAsync(CancellationToken cancellationToken)
     {
         await _process.WaitForExitAsync(cancellationToken);
         return _process.ExitCode;
@@ -138,11 +138,11 @@ internal sealed class ChildPeer : IAsyncDisposable
     /// <summary>
     /// Makes the process crash, as with kill -9, when it reaches a fault point. The peer must have been started with fault injection enabled.
     /// </summary>
-    public void DieAt(string point)
+    public void CrashAt(string point)
     {
         // Write the file atomically, because the child may read it at any time.
-        File.WriteAllText(_fault + ".new", point);
-        File.Move(_fault + ".new", _fault, overwrite: true);
+        File.WriteAllText(_faultFile + ".new", point);
+        File.Move(_faultFile + ".new", _faultFile, overwrite: true);
     }
 
     /// <summary>Kills the process immediately (SIGKILL) to simulate a crash.</summary>
@@ -173,16 +173,16 @@ internal sealed class ChildPeer : IAsyncDisposable
         _process.Dispose();
     }
 
-    private static string FaultFile(ChildPeerOptions options) => options.DataDirectory + ".fault";
+    private static string GetFaultFile(ChildPeerOptions options) => options.DataDirectory + ".fault";
 
     private static System.Diagnostics.Process Start(ChildPeerOptions options, IEnumerable<string> arguments)
     {
-        var start = SelfProcess.With(arguments, options.Program);
+        var start = SelfProcess.CreateStartInfo(arguments, options.Program);
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         start.WorkingDirectory = options.WorkingDirectory ?? "";
-        if (options.IsMortal)
+        if (options.IsFaultInjectionEnabled)
         {
-            start.Environment["HYPERSPACE_FAULT"] = FaultFile(options);
+            start.Environment["HYPERSPACE_FAULT"] = GetFaultFile(options);
         }
 
         foreach (var (name, value) in options.Environment)

@@ -17,7 +17,7 @@ internal static class DemoCommand
         };
         var keep = new Option<bool>("--keep") { Description = "Keep the peers' data directories and logs." };
         var command = new Command("demo", "Run a demo in which three local peers discover a tool, call it, pay, learn and gossip.") { documents, keep };
-        return command.Does(
+        return command.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var json = parsed.GetValue(CommonOptions.Json);
@@ -30,7 +30,7 @@ internal static class DemoCommand
                 var directory = Directory.CreateTempSubdirectory("hyperspace-demo-");
                 try
                 {
-                    var scenario = new DemoScenario(directory.FullName, folder.FullName, json ? _ => { } : Tell);
+                    var scenario = new DemoScenario(directory.FullName, folder.FullName, json ? _ => { } : PrintStep);
                     var report = await scenario.RunAsync(cancellationToken);
                     if (json)
                     {
@@ -58,6 +58,6 @@ internal static class DemoCommand
         );
     }
 
-    private static void Tell(DemoStep step) =>
+    private static void PrintStep(DemoStep step) =>
         AnsiConsole.MarkupLineInterpolated($"[green]✔[/] [bold]{step.Phase, -12}[/] {step.Text} [grey]({step.Milliseconds:0} ms)[/]");
 }

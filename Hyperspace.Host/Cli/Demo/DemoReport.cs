@@ -24,7 +24,7 @@ internal sealed record DemoReport(
     double Seconds
 )
 {
-    public static double RateOf(IReadOnlyList<Attempt> attempts) => attempts.Count == 0 ? 0 : attempts.Count(a => a.Solved) / (double)attempts.Count;
+    public static double GetSuccessRate(IReadOnlyList<Attempt> attempts) => attempts.Count == 0 ? 0 : attempts.Count(a => a.Solved) / (double)attempts.Count;
 
     public JsonObject ToJson() =>
         new()
@@ -67,8 +67,8 @@ internal sealed record DemoReport(
                 ),
             ]),
             ["bulletsLearned"] = new JsonArray([.. Bullets.Select(b => (JsonNode?)b)]),
-            ["successBefore"] = RateOf(Before),
-            ["successAfter"] = RateOf(After),
+            ["successBefore"] = GetSuccessRate(Before),
+            ["successAfter"] = GetSuccessRate(After),
         };
 
     public void Print()
@@ -77,8 +77,8 @@ internal sealed record DemoReport(
             .Width(64)
             .Label("[bold]C's success rate, one paid call per question[/]")
             .WithMaxValue(100)
-            .AddItem("alone", Math.Round(100 * RateOf(Before)), Color.Red3)
-            .AddItem("after gossip", Math.Round(100 * RateOf(After)), Color.Green3);
+            .AddItem("alone", Math.Round(100 * GetSuccessRate(Before)), Color.Red3)
+            .AddItem("after gossip", Math.Round(100 * GetSuccessRate(After)), Color.Green3);
         AnsiConsole.WriteLine();
         AnsiConsole.Write(bars);
         AnsiConsole.WriteLine();
@@ -89,11 +89,11 @@ internal sealed record DemoReport(
             .AddColumn(new TableColumn("A").RightAligned())
             .AddColumn(new TableColumn("B").RightAligned())
             .AddColumn(new TableColumn("C").RightAligned());
-        Row(table, "spent by sessions, USDC", Money.Select(m => $"{m.SpentBySessions:0.######}"));
-        Row(table, "paid over channels, USDC", Money.Select(m => $"{m.PaidOverChannels:0.######}"));
-        Row(table, "received, USDC", Money.Select(m => $"{m.Received:0.######}"));
-        Row(table, "gossip messages published", Gossip.Select(g => $"{g.Published}"));
-        Row(table, "gossip messages received", Gossip.Select(g => $"{g.Delivered}"));
+        AddRow(table, "spent by sessions, USDC", Money.Select(m => $"{m.SpentBySessions:0.######}"));
+        AddRow(table, "paid over channels, USDC", Money.Select(m => $"{m.PaidOverChannels:0.######}"));
+        AddRow(table, "received, USDC", Money.Select(m => $"{m.Received:0.######}"));
+        AddRow(table, "gossip messages published", Gossip.Select(g => $"{g.Published}"));
+        AddRow(table, "gossip messages received", Gossip.Select(g => $"{g.Delivered}"));
         AnsiConsole.Write(table);
 
         var times = new Table().Border(TableBorder.Rounded).AddColumn("latency").AddColumn(new TableColumn("ms").RightAligned());
@@ -112,5 +112,5 @@ internal sealed record DemoReport(
         AnsiConsole.MarkupLineInterpolated($"[green]The demo completed in {Seconds:0.0} s.[/]");
     }
 
-    private static void Row(Table table, string name, IEnumerable<string> cells) => table.AddRow([name, .. cells]);
+    private static void AddRow(Table table, string name, IEnumerable<string> cells) => table.AddRow([name, .. cells]);
 }

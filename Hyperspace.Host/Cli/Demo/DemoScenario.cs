@@ -11,11 +11,11 @@ namespace Hyperspace.Host.Cli.Demo;
 /// delivers them to C. C then answers both its earlier questions and new ones with a single call each. Every step verifies its result and throws
 /// <see cref="CommandException"/> on failure.
 /// </summary>
-internal sealed class DemoScenario(string directory, string documents, Action<DemoStep> tell)
+internal sealed class DemoScenario(string directory, string documents, Action<DemoStep> onStep)
 {
     private const decimal Price = 0.002m;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan PollEvery = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     private static readonly Question[] QuestionsOfC =
     [
@@ -41,39 +41,39 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
 
     public async Task<DemoReport> RunAsync(CancellationToken cancellationToken)
     {
-        var whole = Stopwatch.StartNew();
-        await using var b = await StepAsync("start", () => StartAsync("B", null, cancellationToken), p => $"B started as process {p.ProcessId}: {p.PeerId}");
+        var total = Stopwatch.StartNew();
+        await using var b = await RunStepAsync("start", () => StartAsync("B", null, cancellationToken), p => $"B started as process {p.ProcessId}: {p.PeerId}");
         var joining = new[] { StartAsync("A", b.Listen, cancellationToken), StartAsync("C", b.Listen, cancellationToken) };
-        await using var a = await StepAsync("start", () => joining[0], p => $"A started as process {p.ProcessId} and joins through B: {p.PeerId}");
-        await using var c = await StepAsync("start", () => joining[1], p => $"C started as process {p.ProcessId} and joins through B: {p.PeerId}");
+        await using var a = await RunStepAsync("start", () => joining[0], p => $"A started as process {p.ProcessId} and joins through B: {p.PeerId}");
+        await using var c = await RunStepAsync("start", () => joining[1], p => $"C started as process {p.ProcessId} and joins through B: {p.PeerId}");
         _latencies["peer start to ready"] = new[] { a, b, c }.Average(p => p.StartUp.TotalMilliseconds);
 
-        await StepAsync("offer", () => OfferAsync(b, cancellationToken), text => text);
-        var toolForC = await StepAsync(
+        await RunStepAsync("offer", () => OfferAsync(b, cancellationToken), text => text);
+        var toolForC = await RunStepAsync(
             "discover",
             () => DiscoverAsync(c, cancellationToken),
-            t => $"C finds {Name(t)} on B through the {t["tier"]} for {t["price"]} USDC per call"
+            t => $"C finds {GetToolName(t)} on B through the {t["tier"]} for {t["price"]} USDC per call"
         );
         var agentC = new DocsAgent(c);
-        var before = await StepAsync(
+        var before = await RunStepAsync(
             "fail alone",
             () => SolveAllAsync(agentC, QuestionsOfC, toolForC, tries: 1, cancellationToken),
             r => $"C tries {r.Count} questions with one paid call each: {r.Count(x => x.Solved)} answered"
         );
         Require(before.All(x => !x.FromExperience), "Demo failed: C had example runs before any were shared.");
-        Require(DemoReport.RateOf(before) < 1, "Demo failed: C answered every question on its own, so there was nothing to learn.");
+        Require(DemoReport.GetSuccessRate(before) < 1, "Demo failed: C answered every question on its own, so there was nothing to learn.");
 
-        var toolForA = await StepAsync("discover", () => DiscoverAsync(a, cancellationToken), t => $"A finds {Name(t)} on B through the {t["tier"]}");
-        var runsOfA = await StepAsync("run, settle", () => SolveAllAsync(new DocsAgent(a), QuestionsOfA, toolForA, tries: 4, cancellationToken), DescribeRuns);
+        var toolForA = await RunStepAsync("discover", () => DiscoverAsync(a, cancellationToken), t => $"A finds {GetToolName(t)} on B through the {t["tier"]}");
+        var runsOfA = await RunStepAsync("run, settle", () => SolveAllAsync(new DocsAgent(a), QuestionsOfA, toolForA, tries: 4, cancellationToken), DescribeRuns);
         Require(QuestionsOfA.All(q => runsOfA.Any(r => r.Question == q && r.Solved)), "Demo failed: A did not answer all its questions.");
 
-        var (context, hops) = await StepAsync(
+        var (context, receivedRuns) = await RunStepAsync(
             "gossip",
             () => WaitForExperienceAsync(c, a, runsOfA, cancellationToken),
             r => $"C has {r.Count} of A's runs and {r.Context["bullets"]!.AsArray().Count} playbook bullets"
         );
-        Require(hops > 0, "Demo failed: C received none of A's runs.");
-        var after = await StepAsync(
+        Require(receivedRuns > 0, "Demo failed: C received none of A's runs.");
+        var after = await RunStepAsync(
             "learned",
             () => SolveAllAsync(agentC, [.. QuestionsOfC, .. NewQuestionsOfC], toolForC, tries: 1, cancellationToken),
             r => $"C retries its questions and tries {NewQuestionsOfC.Length} new ones: {r.Count(x => x.Solved)} of {r.Count} answered with one call each"
@@ -85,17 +85,17 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         );
 
         var all = new[] { a, b, c };
-        var money = await StepAsync(
+        var money = await RunStepAsync(
             "settle",
             () =>
-                BooksAsync(
+                VerifyBalancesAsync(
                     all,
                     new Dictionary<string, decimal> { ["A"] = runsOfA.Sum(r => r.Spent), ["C"] = before.Concat(after).Sum(r => r.Spent) },
                     cancellationToken
                 ),
-            DescribeBooks
+            DescribeBalances
         );
-        var gossip = await Task.WhenAll(all.Select(p => GossipOfAsync(p, cancellationToken)));
+        var gossip = await Task.WhenAll(all.Select(p => GetGossipStatsAsync(p, cancellationToken)));
         Require(gossip.First(g => g.Peer == "C").Delivered > 0, "Demo failed: C received no gossip messages.");
 
         _latencies["tool.invoke, remote and paid (median)"] = Median(runsOfA.Concat(before).Concat(after).Select(r => r.InvokeMs));
@@ -107,7 +107,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
             before,
             after,
             _latencies,
-            whole.Elapsed.TotalSeconds
+            total.Elapsed.TotalSeconds
         );
     }
 
@@ -149,7 +149,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
     private async Task<JsonNode> DiscoverAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
-        var found = await UntilAsync(
+        var found = await PollUntilAsync(
             "discover docs-search through the DHT",
             async () =>
             {
@@ -176,7 +176,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
     {
         var clock = Stopwatch.StartNew();
         var expected = runs.Select(r => r.TrajectoryId).ToHashSet();
-        var held = await UntilAsync(
+        var received = await PollUntilAsync(
             "receive A's runs",
             async () =>
             {
@@ -194,7 +194,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
             cancellationToken
         );
         _latencies["A's run received by C, after A was done"] = clock.Elapsed.TotalMilliseconds;
-        var context = await UntilAsync(
+        var context = await PollUntilAsync(
             "turn A's runs into playbook bullets",
             async () =>
             {
@@ -203,7 +203,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
             },
             cancellationToken
         );
-        return (context, held.Count);
+        return (context, received.Count);
     }
 
     private static async Task<IReadOnlyList<Attempt>> SolveAllAsync(
@@ -223,58 +223,58 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         return attempts;
     }
 
-    private static async Task<IReadOnlyList<DemoMoney>> BooksAsync(
+    private static async Task<IReadOnlyList<DemoMoney>> VerifyBalancesAsync(
         IReadOnlyList<ChildPeer> peers,
         IReadOnlyDictionary<string, decimal> spent,
         CancellationToken cancellationToken
     )
     {
-        var books = new List<DemoMoney>();
+        var balances = new List<DemoMoney>();
         foreach (var peer in peers)
         {
             var channels = (await peer.Api.CallAsync("micropayments.channel.list", null, cancellationToken))!.AsArray();
             decimal Sum(string side, string field) => channels.Where(c => c!["side"]!.GetValue<string>() == side).Sum(c => c![field]!.GetValue<decimal>());
-            books.Add(new DemoMoney(peer.Name, spent.GetValueOrDefault(peer.Name), Sum("payer", "accepted"), Sum("payee", "spent")));
+            balances.Add(new DemoMoney(peer.Name, spent.GetValueOrDefault(peer.Name), Sum("payer", "accepted"), Sum("payee", "spent")));
         }
 
-        Require(books.All(m => m.SpentBySessions == m.PaidOverChannels), "Demo failed: a payer's session total does not match its channel total.");
-        Require(books.Sum(m => m.PaidOverChannels) == books.Sum(m => m.Received), "Demo failed: the total paid does not match the total received.");
-        Require(books.Sum(m => m.Received) > 0, "Demo failed: no payments were made.");
-        return books;
+        Require(balances.All(m => m.SpentBySessions == m.PaidOverChannels), "Demo failed: a payer's session total does not match its channel total.");
+        Require(balances.Sum(m => m.PaidOverChannels) == balances.Sum(m => m.Received), "Demo failed: the total paid does not match the total received.");
+        Require(balances.Sum(m => m.Received) > 0, "Demo failed: no payments were made.");
+        return balances;
     }
 
-    private static async Task<DemoGossip> GossipOfAsync(ChildPeer peer, CancellationToken cancellationToken)
+    private static async Task<DemoGossip> GetGossipStatsAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
         var gossip = (await peer.Api.CallAsync("node.info", null, cancellationToken))!["gossip"]!;
         return new DemoGossip(peer.Name, gossip["published"]!.GetValue<long>(), gossip["delivered"]!.GetValue<long>());
     }
 
-    private static async Task<T> UntilAsync<T>(string what, Func<Task<T?>> look, CancellationToken cancellationToken)
+    private static async Task<T> PollUntilAsync<T>(string expectation, Func<Task<T?>> poll, CancellationToken cancellationToken)
         where T : class
     {
         var clock = Stopwatch.StartNew();
         while (clock.Elapsed < Timeout)
         {
-            if (await look() is { } found)
+            if (await poll() is { } found)
             {
                 return found;
             }
 
-            await Task.Delay(PollEvery, cancellationToken);
+            await Task.Delay(PollInterval, cancellationToken);
         }
 
-        throw new CommandException($"Demo failed: timed out after {Timeout.TotalSeconds:0} s waiting for a peer to {what}.");
+        throw new CommandException($"Demo failed: timed out after {Timeout.TotalSeconds:0} s waiting for a peer to {expectation}.");
     }
 
-    private static void Require(bool condition, string otherwise)
+    private static void Require(bool condition, string failureMessage)
     {
         if (!condition)
         {
-            throw new CommandException(otherwise);
+            throw new CommandException(failureMessage);
         }
     }
 
-    private static string Name(JsonNode tool) => tool["name"]!.GetValue<string>();
+    private static string GetToolName(JsonNode tool) => tool["name"]!.GetValue<string>();
 
     private static string DescribeRuns(IReadOnlyList<Attempt> runs) =>
         string.Create(
@@ -283,10 +283,10 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
                 + $"records each run; {runs.Count(r => r.Solved)} solved with {runs.First(r => r.Solved).Parameters}"
         );
 
-    private static string DescribeBooks(IReadOnlyList<DemoMoney> books) =>
+    private static string DescribeBalances(IReadOnlyList<DemoMoney> balances) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"balances match: A paid {books[0].PaidOverChannels}, C paid {books[2].PaidOverChannels}, B received {books[1].Received} USDC"
+            $"balances match: A paid {balances[0].PaidOverChannels}, C paid {balances[2].PaidOverChannels}, B received {balances[1].Received} USDC"
         );
 
     private static double Median(IEnumerable<double> values)
@@ -295,13 +295,13 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         return sorted[sorted.Count / 2];
     }
 
-    private async Task<T> StepAsync<T>(string phase, Func<Task<T>> act, Func<T, string> describe)
+    private async Task<T> RunStepAsync<T>(string phase, Func<Task<T>> action, Func<T, string> describe)
     {
         var clock = Stopwatch.StartNew();
-        var result = await act();
+        var result = await action();
         var step = new DemoStep(phase, describe(result), clock.Elapsed.TotalMilliseconds);
         _steps.Add(step);
-        tell(step);
+        onStep(step);
         return result;
     }
 }

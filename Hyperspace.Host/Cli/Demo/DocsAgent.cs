@@ -18,19 +18,19 @@ internal sealed record Attempt(Question Question, bool Solved, string Parameters
 internal sealed class DocsAgent(ChildPeer peer)
 {
     public const string TaskType = "docs-question";
-    private const double GoodReward = 0.7;
-    private const string BudgetPerTry = "0.01";
+    private const double MinExemplarReward = 0.7;
+    private const string BudgetPerAttempt = "0.01";
 
-    /// <summary>Attempts a question until it is solved, at most <paramref name="tries"/> times.</summary>
-    public async Task<IReadOnlyList<Attempt>> SolveAsync(Question question, JsonNode tool, int tries, CancellationToken cancellationToken)
+    /// <summary>Attempts a question until it is solved, at most <paramref name="maxAttempts"/> times.</summary>
+    public async Task<IReadOnlyList<Attempt>> SolveAsync(Question question, JsonNode tool, int maxAttempts, CancellationToken cancellationToken)
     {
         var context = await peer.Api.CallAsync("learning.context", new JsonObject { ["taskType"] = TaskType, ["input"] = question.Text }, cancellationToken);
-        var learnt = FromExemplar(context!["exemplars"]!.AsArray(), question, tool);
-        var plans = learnt is null ? FromSchema(question, tool) : [learnt];
+        var learned = FromExemplar(context!["exemplars"]!.AsArray(), question, tool);
+        var plans = learned is null ? FromSchema(question, tool) : [learned];
         var attempts = new List<Attempt>();
-        foreach (var parameters in plans.Take(tries))
+        foreach (var parameters in plans.Take(maxAttempts))
         {
-            attempts.Add(await TryAsync(question, tool, parameters, learnt is not null, cancellationToken));
+            attempts.Add(await AttemptAsync(question, tool, parameters, learned is not null, cancellationToken));
             if (attempts[^1].Solved)
             {
                 break;
@@ -40,14 +40,14 @@ internal sealed class DocsAgent(ChildPeer peer)
         return attempts;
     }
 
-    private async Task<Attempt> TryAsync(Question question, JsonNode tool, JsonObject parameters, bool fromExperience, CancellationToken cancellationToken)
+    private async Task<Attempt> AttemptAsync(Question question, JsonNode tool, JsonObject parameters, bool fromExperience, CancellationToken cancellationToken)
     {
         var session = await peer.Api.CallAsync(
             "state.begin",
             new JsonObject
             {
                 ["agentId"] = "docs-agent",
-                ["budget"] = new JsonObject { ["max"] = BudgetPerTry },
+                ["budget"] = new JsonObject { ["max"] = BudgetPerAttempt },
                 ["context"] = new JsonObject { ["task"] = question.Text },
             },
             cancellationToken
@@ -99,15 +99,15 @@ internal sealed class DocsAgent(ChildPeer peer)
     /// </summary>
     private static JsonObject? FromExemplar(JsonArray exemplars, Question question, JsonNode tool)
     {
-        foreach (var exemplar in exemplars.Where(e => e!["reward"]!.GetValue<double>() >= GoodReward))
+        foreach (var exemplar in exemplars.Where(e => e!["reward"]!.GetValue<double>() >= MinExemplarReward))
         {
             var step = exemplar!["steps"]!
                 .AsArray()
                 .LastOrDefault(s => s!["ok"]!.GetValue<bool>() && s["name"]!.GetValue<string>() == tool["id"]!.GetValue<string>());
-            if (step?["input"] is JsonObject used && exemplar["input"] is JsonValue asked)
+            if (step?["input"] is JsonObject used && exemplar["input"] is JsonValue exemplarInput)
             {
                 return new JsonObject(
-                    used.Select(p => KeyValuePair.Create(p.Key, JsonNode.DeepEquals(p.Value, asked) ? JsonValue.Create(question.Text) : p.Value?.DeepClone()))
+                    used.Select(p => KeyValuePair.Create(p.Key, JsonNode.DeepEquals(p.Value, exemplarInput) ? JsonValue.Create(question.Text) : p.Value?.DeepClone()))
                 );
             }
         }
@@ -123,13 +123,13 @@ internal sealed class DocsAgent(ChildPeer peer)
     {
         var schema = tool["inputSchema"]!;
         var required = schema["required"]?.AsArray().Select(n => n!.GetValue<string>()).ToHashSet() ?? [];
-        JsonObject Base() => new(required.Select(name => KeyValuePair.Create(name, (JsonNode?)JsonValue.Create(question.Text))));
-        yield return Base();
+        JsonObject CreateRequiredParameters() => new(required.Select(name => KeyValuePair.Create(name, (JsonNode?)JsonValue.Create(question.Text))));
+        yield return CreateRequiredParameters();
         foreach (var (name, property) in schema["properties"]!.AsObject().Where(p => !required.Contains(p.Key)))
         {
             foreach (var value in (property!["enum"]?.AsArray() ?? []).Where(v => !JsonNode.DeepEquals(v, property["default"])))
             {
-                var varied = Base();
+                var varied = CreateRequiredParameters();
                 varied[name] = value!.DeepClone();
                 yield return varied;
             }

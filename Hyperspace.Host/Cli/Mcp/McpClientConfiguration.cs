@@ -9,18 +9,18 @@ namespace Hyperspace.Host.Cli.Mcp;
 /// <param name="Name">The client name that <c>hyperspace mcp install</c> accepts.</param>
 /// <param name="Title">The client's display name.</param>
 /// <param name="File">The path of the client's configuration file.</param>
-/// <param name="Member">The name of the JSON property that lists the MCP servers.</param>
-internal sealed record McpClientConfiguration(string Name, string Title, string File, string Member)
+/// <param name="ServersProperty">The name of the JSON property that lists the MCP servers.</param>
+internal sealed record McpClientConfiguration(string Name, string Title, string File, string ServersProperty)
 {
     /// <summary>The supported clients and the locations of their configuration files.</summary>
-    public static IReadOnlyList<McpClientConfiguration> All { get; } = Known(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), Applications());
+    public static IReadOnlyList<McpClientConfiguration> All { get; } = CreateKnownClients(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), GetApplicationDataFolder());
 
     /// <summary>Returns the configuration file's contents with this server added. All other settings are preserved.</summary>
     /// <param name="text">The file's current contents, or null if the file does not exist.</param>
     /// <param name="command">The command that the client runs to start the server.</param>
     /// <param name="arguments">The command's arguments.</param>
     /// <exception cref="CommandException">The file is not a JSON object, or it contains comments that would be lost.</exception>
-    public string With(string? text, string command, IReadOnlyList<string> arguments)
+    public string AddServer(string? text, string command, IReadOnlyList<string> arguments)
     {
         JsonObject configuration;
         try
@@ -32,25 +32,25 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
             throw new CommandException($"Cannot update {File} without losing content ({e.Message}). Add the entry shown above manually.");
         }
 
-        if (configuration[Member] is not JsonObject servers)
+        if (configuration[ServersProperty] is not JsonObject servers)
         {
-            configuration[Member] = servers = [];
+            configuration[ServersProperty] = servers = [];
         }
 
-        servers["hyperspace"] = Entry(command, arguments);
+        servers["hyperspace"] = CreateEntry(command, arguments);
         return configuration.ToJsonString(new JsonSerializerOptions(JsonText.Plain) { WriteIndented = true }) + "\n";
     }
 
     /// <summary>Creates this server's entry for a client configuration.</summary>
-    public static JsonObject Entry(string command, IReadOnlyList<string> arguments) =>
+    public static JsonObject CreateEntry(string command, IReadOnlyList<string> arguments) =>
         new() { ["command"] = command, ["args"] = new JsonArray([.. arguments.Select(a => (JsonNode?)a)]) };
 
-    private static string Applications() =>
+    private static string GetApplicationDataFolder() =>
         OperatingSystem.IsMacOS()
             ? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), "Library", "Application Support")
             : Environment.GetFolderPath(Environment.SpecialFolder.ApplicationData, Environment.SpecialFolderOption.DoNotVerify);
 
-    private static McpClientConfiguration[] Known(string home, string applications) =>
+    private static McpClientConfiguration[] CreateKnownClients(string home, string applications) =>
         [
             new("claude", "Claude Code", Path.Combine(home, ".claude.json"), "mcpServers"),
             new("claude-desktop", "Claude Desktop", Path.Combine(applications, "Claude", "claude_desktop_config.json"), "mcpServers"),

@@ -14,39 +14,39 @@ internal static class McpCommand
 
     public static Command Create()
     {
-        var budget = new Option<string?>("--budget") { Description = $"The agent's total budget, in USDC (default: {AgentRuns.DefaultBudget})." };
+        var budget = new Option<string?>("--budget") { Description = $"The agent's total budget, in USDC (default: {AgentRunCache.DefaultBudget})." };
         var run = new Option<string?>("--run")
         {
             Description =
                 "A run ID that lets several processes share one budget and call history (default: a new ID per process). [env: HYPERSPACE_RUN]",
         };
-        var pin = PinOption();
+        var pin = CreatePinOption();
         return new Command(Name, "Run an MCP server over standard input and output. MCP clients start this command.")
         {
             budget,
             run,
             pin,
             McpInstallCommand.Create(),
-        }.Does(
+        }.WithHandler(
             async (parsed, cancellationToken) =>
             {
-                var most =
+                var maxSpend =
                     parsed.GetValue(budget) is not { } text ? (decimal?)null
                     : decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var amount) ? amount
                     : throw CommandException.Usage($"--budget: invalid amount '{text}'. Specify an amount in USDC, such as 2.5.");
-                var id = parsed.GetValue(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN") ?? AgentRuns.NewId();
-                using var peer = new McpForwarder(parsed.GetValue(CommonOptions.Data)!.FullName, id, most, parsed.GetValue(pin)!);
-                var warming = peer.WarmUpAsync(cancellationToken);
+                var id = parsed.GetValue(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN") ?? AgentRunCache.NewId();
+                using var peer = new McpForwarder(parsed.GetValue(CommonOptions.Data)!.FullName, id, maxSpend, parsed.GetValue(pin)!);
+                var warmUp = peer.WarmUpAsync(cancellationToken);
                 using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
                 await using var output = Console.OpenStandardOutput();
-                await new StdioFront(input, output, peer).RunAsync(cancellationToken);
+                await new McpStdioProxy(input, output, peer).RunAsync(cancellationToken);
                 return 0;
             }
         );
     }
 
     /// <summary>Creates the <c>--pin</c> option, which exposes network tools as separate MCP tools.</summary>
-    public static Option<string[]> PinOption() =>
+    public static Option<string[]> CreatePinOption() =>
         new("--pin")
         {
             Description = "Expose a network tool as a separate MCP tool, in addition to call_tool. Use the ID shown by 'hyperspace discover'. Can be repeated.",

@@ -26,13 +26,13 @@ internal sealed class PeerUnreachableException(string message) : Exception(messa
 /// <param name="pins">The network tools to expose as separate MCP tools.</param>
 internal sealed class McpForwarder(string dataDirectory, string runId, decimal? budget, IReadOnlyCollection<string> pins) : IDisposable
 {
-    private const int Attempts = 3;
+    private const int MaxAttempts = 3;
     private const string RevisionMember = "io.modelcontextprotocol/protocolVersion";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly HttpClient _http = new() { Timeout = Timeout.InfiniteTimeSpan };
-    private readonly SemaphoreSlim _finding = new(1);
+    private readonly SemaphoreSlim _resolveLock = new(1);
     private PeerLocation? _peer;
 
     /// <summary>Finds or starts the peer before the first message needs it.</summary>
@@ -40,7 +40,7 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
     {
         try
         {
-            await FindAsync(null, cancellationToken);
+            await FindOrStartPeerAsync(null, cancellationToken);
         }
         catch (Exception e) when (e is PeerUnreachableException or OperationCanceledException)
         {
@@ -61,37 +61,37 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
         PeerLocation? failed = null;
         for (var attempt = 1; ; attempt++)
         {
-            var peer = await FindAsync(failed, cancellationToken);
-            await using var answers = AskAsync(peer, message, method, revision, callId, cancellationToken).GetAsyncEnumerator(cancellationToken);
-            Exception? broken = null;
+            var peer = await FindOrStartPeerAsync(failed, cancellationToken);
+            await using var responses = SendOnceAsync(peer, message, method, revision, callId, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            Exception? failure = null;
             while (true)
             {
                 try
                 {
-                    if (!await answers.MoveNextAsync())
+                    if (!await responses.MoveNextAsync())
                     {
                         break;
                     }
                 }
                 catch (Exception e) when (e is HttpRequestException or IOException)
                 {
-                    broken = e;
+                    failure = e;
                     break;
                 }
 
-                yield return answers.Current;
+                yield return responses.Current;
             }
 
-            if (broken is null)
+            if (failure is null)
             {
                 yield break;
             }
 
             // The peer may have been replaced or stopped. The next attempt looks it up again and starts one if necessary.
-            var hasArrived = broken is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
-            if (attempt == Attempts || (hasArrived && !IsRepeatable(message, method)))
+            var mayHaveArrived = failure is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
+            if (attempt == MaxAttempts || (mayHaveArrived && !IsIdempotent(message, method)))
             {
-                throw new PeerUnreachableException($"The connection to the peer at {peer.Url} was lost ({broken.Message}). Call the status tool before you retry the call.");
+                throw new PeerUnreachableException($"The connection to the peer at {peer.Url} was lost ({failure.Message}). Call the status tool before you retry the call.");
             }
 
             failed = peer;
@@ -104,7 +104,7 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
     /// <summary>Sends a message to a peer without retrying.</summary>
     /// <exception cref="HttpRequestException">The request failed. A connection error means that the message was not delivered.</exception>
     /// <exception cref="IOException">The response was interrupted.</exception>
-    private async IAsyncEnumerable<string> AskAsync(
+    private async IAsyncEnumerable<string> SendOnceAsync(
         PeerLocation peer,
         JsonObject message,
         string method,
@@ -119,7 +119,7 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
         };
         request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
         request.Headers.Accept.ParseAdd("application/json, text/event-stream");
-        foreach (var (name, value) in HeadersOf(message, method, revision, callId))
+        foreach (var (name, value) in GetHeaders(message, method, revision, callId))
         {
             request.Headers.TryAddWithoutValidation(name, value);
         }
@@ -150,13 +150,13 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
         }
     }
 
-    private IEnumerable<(string Name, string Value)> HeadersOf(JsonObject message, string method, string? revision, string callId)
+    private IEnumerable<(string Name, string Value)> GetHeaders(JsonObject message, string method, string? revision, string callId)
     {
         yield return (McpEndpoint.RunHeader, runId);
         yield return (McpEndpoint.CallHeader, callId);
-        if (budget is { } most)
+        if (budget is { } maxSpend)
         {
-            yield return (McpEndpoint.BudgetHeader, most.ToString(CultureInfo.InvariantCulture));
+            yield return (McpEndpoint.BudgetHeader, maxSpend.ToString(CultureInfo.InvariantCulture));
         }
 
         if (LocalToolsOption.WorkingFolder is { } folder)
@@ -170,13 +170,13 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
         }
 
         var parameters = message["params"];
-        if ((parameters?["_meta"]?[RevisionMember] as JsonValue)?.ToString() is { } own)
+        if ((parameters?["_meta"]?[RevisionMember] as JsonValue)?.ToString() is { } requestRevision)
         {
-            yield return ("MCP-Protocol-Version", own);
+            yield return ("MCP-Protocol-Version", requestRevision);
             yield return ("Mcp-Method", method);
             if ((parameters["name"] ?? parameters["uri"] ?? parameters["taskId"]) is JsonValue name)
             {
-                yield return ("Mcp-Name", Encoded(name.ToString()));
+                yield return ("Mcp-Name", EncodeHeaderValue(name.ToString()));
             }
         }
         else if (revision is not null)
@@ -186,37 +186,37 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
     }
 
     // SEP-2243 specifies this encoding for values that are not valid in an HTTP header.
-    private static string Encoded(string value) =>
+    private static string EncodeHeaderValue(string value) =>
         value.All(c => c is > ' ' and < '\x7f') ? value : $"=?base64?{Convert.ToBase64String(Encoding.UTF8.GetBytes(value))}?=";
 
     /// <summary>Returns whether a message is safe to deliver twice. Only calls that record or pay without an idempotency key are unsafe.</summary>
-    private static bool IsRepeatable(JsonObject message, string method) =>
+    private static bool IsIdempotent(JsonObject message, string method) =>
         method != "tools/call" || message["params"]?["name"]?.ToString() is "call_tool" or "pay" or "find_tools" or "recall" or "status";
 
     /// <summary>Returns the location of the peer that is running on the data directory, starting a peer if necessary.</summary>
-    private async Task<PeerLocation> FindAsync(PeerLocation? failed, CancellationToken cancellationToken)
+    private async Task<PeerLocation> FindOrStartPeerAsync(PeerLocation? failed, CancellationToken cancellationToken)
     {
-        await _finding.WaitAsync(cancellationToken);
+        await _resolveLock.WaitAsync(cancellationToken);
         try
         {
-            if (_peer is { } known && known != failed)
+            if (_peer is { } cached && cached != failed)
             {
-                return known;
+                return cached;
             }
 
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            limit.CancelAfter(StartTimeout);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            timeout.CancelAfter(StartTimeout);
             while (true)
             {
-                if (await LookAsync(limit.Token) is { } found)
+                if (await FindReadyPeerAsync(timeout.Token) is { } found)
                 {
                     _peer = found;
                     return found;
                 }
 
-                if (!await BackgroundPeer.StartAgainAsync(dataDirectory, limit.Token))
+                if (!await BackgroundPeer.StartWithSavedOptionsAsync(dataDirectory, timeout.Token))
                 {
-                    await Task.Delay(Look, limit.Token);
+                    await Task.Delay(PollInterval, timeout.Token);
                 }
             }
         }
@@ -232,12 +232,12 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
         }
         finally
         {
-            _finding.Release();
+            _resolveLock.Release();
         }
     }
 
     /// <summary>Reads the peer's address and token from the data directory, or returns null if no ready peer responds at that address.</summary>
-    private async Task<PeerLocation?> LookAsync(CancellationToken cancellationToken)
+    private async Task<PeerLocation?> FindReadyPeerAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -246,8 +246,8 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
                 return null;
             }
 
-            using var answer = await _http.GetAsync(new Uri(found.Url, "readyz"), cancellationToken);
-            return answer.IsSuccessStatusCode ? found : null;
+            using var response = await _http.GetAsync(new Uri(found.Url, "readyz"), cancellationToken);
+            return response.IsSuccessStatusCode ? found : null;
         }
         catch (Exception e) when (e is HttpRequestException or IOException or UriFormatException)
         {

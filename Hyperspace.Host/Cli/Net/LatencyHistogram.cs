@@ -23,9 +23,9 @@ internal sealed class LatencyHistogram
     }
 
     /// <summary>Returns the latency at a quantile in milliseconds, accurate to 1%, or null if there are no samples.</summary>
-    public double? Percentile(double share)
+    public double? Percentile(double quantile)
     {
-        var before = (long)(_total * share);
+        var before = (long)(_total * quantile);
         for (var i = 0; _total > 0; i++)
         {
             before -= _counts[i];

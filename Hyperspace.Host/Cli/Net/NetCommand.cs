@@ -54,15 +54,15 @@ internal static class NetCommand
             mode,
             messageId,
         };
-        return command.Does(
+        return command.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var options = new NetOptions(
-                    [.. (parsed.GetValue(listen) is { Length: > 0 } given ? given : ["/ip4/127.0.0.1/tcp/0"]).Select(AddressOf)],
-                    parsed.GetValue(seed) is { } number ? SeedOf(number) : null,
-                    ProtocolOf(parsed.GetValue(protocol)!),
-                    OneOf(mode.Name, parsed.GetValue(mode)!, ("server", KademliaMode.Server), ("client", KademliaMode.Client)),
-                    OneOf(messageId.Name, parsed.GetValue(messageId)!, ("js", MessageIdForm.KeyAndSequence), ("spec", MessageIdForm.AuthorAndSequence))
+                    [.. (parsed.GetValue(listen) is { Length: > 0 } given ? given : ["/ip4/127.0.0.1/tcp/0"]).Select(ParseAddress)],
+                    parsed.GetValue(seed) is { } number ? ParseSeed(number) : null,
+                    ParseProtocolId(parsed.GetValue(protocol)!),
+                    ParseChoice(mode.Name, parsed.GetValue(mode)!, ("server", KademliaMode.Server), ("client", KademliaMode.Client)),
+                    ParseChoice(messageId.Name, parsed.GetValue(messageId)!, ("js", MessageIdForm.KeyAndSequence), ("spec", MessageIdForm.AuthorAndSequence))
                 );
                 try
                 {
@@ -79,20 +79,20 @@ internal static class NetCommand
         );
     }
 
-    private static Multiaddr AddressOf(string text) =>
+    private static Multiaddr ParseAddress(string text) =>
         Multiaddr.TryParse(text, out var address)
             ? address
             : throw CommandException.Usage($"--listen: invalid multiaddr '{text}'. Use an address such as /ip4/127.0.0.1/tcp/7421.");
 
-    private static ulong SeedOf(string text) =>
+    private static ulong ParseSeed(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seed)
             ? seed
             : throw CommandException.Usage($"--seed: invalid value '{text}'. Use an integer from 0 to {ulong.MaxValue}.");
 
-    private static string ProtocolOf(string text) =>
+    private static string ParseProtocolId(string text) =>
         text.Length > 1 && text[0] == '/' ? text : throw CommandException.Usage($"--dht-protocol: invalid protocol id '{text}'. Use an id such as /ipfs/kad/1.0.0.");
 
-    private static T OneOf<T>(string option, string text, params (string Name, T Value)[] choices)
+    private static T ParseChoice<T>(string option, string text, params (string Name, T Value)[] choices)
     {
         foreach (var (name, value) in choices)
         {

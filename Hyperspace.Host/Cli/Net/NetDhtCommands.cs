@@ -21,14 +21,14 @@ internal sealed class NetDhtCommands(IContentRouting routing)
     {
         var value = request.ValueBase64 ?? Encoding.UTF8.GetBytes(request.Value ?? throw new NetRequestException("value: either value or valueBase64 is required."));
         var start = Stopwatch.GetTimestamp();
-        var stored = await routing.PutValueAsync(KeyOf(request), value, cancellationToken);
+        var stored = await routing.PutValueAsync(GetKey(request), value, cancellationToken);
         return new StoredReply(stored, Stopwatch.GetElapsedTime(start).TotalMilliseconds);
     }
 
     public async Task<NetReply> GetAsync(NetRequest request, CancellationToken cancellationToken)
     {
         var start = Stopwatch.GetTimestamp();
-        var value = await routing.GetValueAsync(KeyOf(request), cancellationToken);
+        var value = await routing.GetValueAsync(GetKey(request), cancellationToken);
         var milliseconds = Stopwatch.GetElapsedTime(start).TotalMilliseconds;
         return value switch
         {
@@ -41,7 +41,7 @@ internal sealed class NetDhtCommands(IContentRouting routing)
     public async Task<NetReply> ProvideAsync(NetRequest request, CancellationToken cancellationToken)
     {
         var start = Stopwatch.GetTimestamp();
-        var stored = await routing.ProvideAsync(MultihashOf(request), cancellationToken);
+        var stored = await routing.ProvideAsync(GetMultihash(request), cancellationToken);
         return new StoredReply(stored, Stopwatch.GetElapsedTime(start).TotalMilliseconds);
     }
 
@@ -50,8 +50,8 @@ internal sealed class NetDhtCommands(IContentRouting routing)
         var providers = new List<AddressesLine>();
         await foreach (
             var provider in routing.FindProvidersAsync(
-                MultihashOf(request),
-                NetCommands.Within(request.Limit, "limit", DefaultProviders, 1, MaxProviders),
+                GetMultihash(request),
+                NetCommandDispatcher.RequireInRange(request.Limit, "limit", DefaultProviders, 1, MaxProviders),
                 cancellationToken
             )
         )
@@ -64,18 +64,18 @@ internal sealed class NetDhtCommands(IContentRouting routing)
 
     public async Task<NetReply> FindPeerAsync(NetRequest request, CancellationToken cancellationToken)
     {
-        var peer = NetCommands.PeerOf(request);
+        var peer = NetCommandDispatcher.RequirePeerId(request);
         var found = await routing.FindPeerAsync(peer, cancellationToken);
         return new FoundPeerReply(found is not null, peer.ToString(), [.. found?.Addresses.Select(a => a.ToString()) ?? []]);
     }
 
-    private static byte[] KeyOf(NetRequest request) => request.KeyBase64 ?? Encoding.UTF8.GetBytes(NetCommands.Required(request.Key, "key"));
+    private static byte[] GetKey(NetRequest request) => request.KeyBase64 ?? Encoding.UTF8.GetBytes(NetCommandDispatcher.Require(request.Key, "key"));
 
-    private static byte[] MultihashOf(NetRequest request)
+    private static byte[] GetMultihash(NetRequest request)
     {
         if (request.KeyBase64 is not { } multihash)
         {
-            return [.. Sha256Prefix, .. SHA256.HashData(KeyOf(request))];
+            return [.. Sha256Prefix, .. SHA256.HashData(GetKey(request))];
         }
 
         return multihash.Length == MultihashLength && multihash.AsSpan().StartsWith(Sha256Prefix)

@@ -11,14 +11,14 @@ namespace Hyperspace.Host.Cli.Net;
 /// <summary>Implements the gossip commands of <c>hyperspace net</c>.</summary>
 internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput output) : IDisposable
 {
-    private const int MaxInline = 64 * 1024;
+    private const int MaxInlineBytes = 64 * 1024;
     private const double MaxRate = 1_000_000;
     private readonly Lock _gate = new();
     private readonly Dictionary<string, (IDisposable Handle, ReceivedMeter? Meter)> _subscriptions = new(StringComparer.Ordinal);
 
     public NetReply Subscribe(NetRequest request)
     {
-        var topic = NetCommands.Required(request.Topic, "topic");
+        var topic = NetCommandDispatcher.Require(request.Topic, "topic");
         lock (_gate)
         {
             if (_subscriptions.ContainsKey(topic))
@@ -27,7 +27,7 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
             }
 
             var meter = request.Quiet ? new ReceivedMeter() : null;
-            _subscriptions.Add(topic, (pubSub.Subscribe(topic, meter is null ? Tell : meter.Add), meter));
+            _subscriptions.Add(topic, (pubSub.Subscribe(topic, meter is null ? WriteMessageEvent : meter.Add), meter));
         }
 
         return new NetReply();
@@ -35,7 +35,7 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
 
     public NetReply Unsubscribe(NetRequest request)
     {
-        var topic = NetCommands.Required(request.Topic, "topic");
+        var topic = NetCommandDispatcher.Require(request.Topic, "topic");
         lock (_gate)
         {
             if (!_subscriptions.Remove(topic, out var subscription))
@@ -49,16 +49,16 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         return new NetReply();
     }
 
-    public NetReply Topic(NetRequest request)
+    public NetReply DescribeTopic(NetRequest request)
     {
-        var topic = NetCommands.Required(request.Topic, "topic");
+        var topic = NetCommandDispatcher.Require(request.Topic, "topic");
         return new TopicReply([.. pubSub.MeshOf(topic).Select(p => p.ToString())], [.. pubSub.SubscribersOf(topic).Select(p => p.ToString())]);
     }
 
     /// <summary>Returns the statistics of a quiet subscription since it started or was last reset.</summary>
-    public NetReply Received(NetRequest request)
+    public NetReply GetReceivedStats(NetRequest request)
     {
-        var topic = NetCommands.Required(request.Topic, "topic");
+        var topic = NetCommandDispatcher.Require(request.Topic, "topic");
         lock (_gate)
         {
             return _subscriptions.GetValueOrDefault(topic).Meter?.Read(request.Reset)
@@ -66,12 +66,12 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         }
     }
 
-    public NetReply Score(NetRequest request, IEnumerable<PeerId> connected) =>
-        new ScoreReply([.. (request.Peer is null ? connected : [NetCommands.PeerOf(request)]).Select(p => new ScoreLine(p.ToString(), pubSub.ScoreOf(p)))]);
+    public NetReply GetScores(NetRequest request, IEnumerable<PeerId> connected) =>
+        new ScoreReply([.. (request.Peer is null ? connected : [NetCommandDispatcher.RequirePeerId(request)]).Select(p => new ScoreLine(p.ToString(), pubSub.ScoreOf(p)))]);
 
     public async Task<NetReply> PublishAsync(NetRequest request, CancellationToken cancellationToken)
     {
-        var topic = NetCommands.Required(request.Topic, "topic");
+        var topic = NetCommandDispatcher.Require(request.Topic, "topic");
         var start = Stopwatch.GetTimestamp();
         if (request.DataBase64 is not null || request.Data is not null)
         {
@@ -79,8 +79,8 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
             return new PublishReply(1, Stopwatch.GetElapsedTime(start).TotalMilliseconds, pubSub.SubscribersOf(topic).Count, Convert.ToBase64String(id.Span));
         }
 
-        var size = NetCommands.Within(request.Size ?? throw new NetRequestException("data: one of data, dataBase64 or size is required."), "size", 0, 0, 1 << 20);
-        var count = NetCommands.Within(request.Count, "count", 1, 1, int.MaxValue);
+        var size = NetCommandDispatcher.RequireInRange(request.Size ?? throw new NetRequestException("data: one of data, dataBase64 or size is required."), "size", 0, 0, 1 << 20);
+        var count = NetCommandDispatcher.RequireInRange(request.Count, "count", 1, 1, int.MaxValue);
         if (request.Rate is { } rate and not (> 0 and <= MaxRate))
         {
             throw new NetRequestException($"rate: expected messages per second, greater than 0 and at most {MaxRate}.");
@@ -122,14 +122,14 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         }
     }
 
-    private void Tell(PubSubMessage message)
+    private void WriteMessageEvent(PubSubMessage message)
     {
         var data = message.Data.Span;
-        var told = new MessageEvent(message.Topic, message.Author.ToString(), $"{message.SequenceNumber}", data.Length);
+        var evt = new MessageEvent(message.Topic, message.Author.ToString(), $"{message.SequenceNumber}", data.Length);
         output.Write(
-            data.Length > MaxInline ? told with { Sha256 = Convert.ToHexStringLower(SHA256.HashData(data)) }
-            : Utf8.IsValid(data) ? told with { Data = Encoding.UTF8.GetString(data) }
-            : told with { DataBase64 = message.Data }
+            data.Length > MaxInlineBytes ? evt with { Sha256 = Convert.ToHexStringLower(SHA256.HashData(data)) }
+            : Utf8.IsValid(data) ? evt with { Data = Encoding.UTF8.GetString(data) }
+            : evt with { DataBase64 = message.Data }
         );
     }
 }

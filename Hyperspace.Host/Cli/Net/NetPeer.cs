@@ -30,7 +30,7 @@ internal sealed class NetPeer : IAsyncDisposable
             {
                 ProtocolId = options.DhtProtocol,
                 Mode = options.DhtMode,
-                OtherNamespaces = new AnyRecord(),
+                OtherNamespaces = new PermissiveRecordValidator(),
             }
         );
     }
@@ -50,7 +50,7 @@ internal sealed class NetPeer : IAsyncDisposable
     /// <exception cref="IOException">A listen address cannot be bound.</exception>
     public static async Task<NetPeer> StartAsync(NetOptions options, CancellationToken cancellationToken)
     {
-        var peer = new NetPeer(options.Seed is { } seed ? KeyOf(seed) : KeyPair.Generate(), options);
+        var peer = new NetPeer(options.Seed is { } seed ? CreateKeyFromSeed(seed) : KeyPair.Generate(), options);
         try
         {
             await peer.Switch.StartAsync(cancellationToken);
@@ -67,7 +67,7 @@ internal sealed class NetPeer : IAsyncDisposable
     /// Derives a key pair from a number, which is written little-endian at the start of the 32-byte seed. The rust-libp2p examples derive keys the same way, so
     /// their known peer ids apply.
     /// </summary>
-    public static KeyPair KeyOf(ulong seed)
+    public static KeyPair CreateKeyFromSeed(ulong seed)
     {
         var bytes = new byte[SeedLength];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, seed);
@@ -85,7 +85,7 @@ internal sealed class NetPeer : IAsyncDisposable
     /// <summary>
     /// Accepts records of any namespace. Among conflicting values it selects the lexicographically greatest, so all peers choose the same value.
     /// </summary>
-    private sealed class AnyRecord : IRecordValidator
+    private sealed class PermissiveRecordValidator : IRecordValidator
     {
         public bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => true;
 

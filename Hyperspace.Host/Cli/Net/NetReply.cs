@@ -127,11 +127,11 @@ internal sealed record MessageEvent(string Topic, string From, string Seqno, int
 [JsonSerializable(typeof(MessageEvent))]
 internal sealed partial class NetJson : JsonSerializerContext
 {
-    private static readonly JsonSerializerOptions Plain = new(JsonSerializerDefaults.Web)
+    private static readonly JsonSerializerOptions RelaxedOptions = new(JsonSerializerDefaults.Web)
     {
         Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
     /// <summary>The serializer context for JSON lines. It does not escape text for HTML, because the output is not read by a browser.</summary>
-    public static NetJson Lines { get; } = new(Plain);
+    public static NetJson Lines { get; } = new(RelaxedOptions);
 }

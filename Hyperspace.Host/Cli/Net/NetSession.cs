@@ -10,18 +10,18 @@ namespace Hyperspace.Host.Cli.Net;
 internal sealed class NetSession(NetPeer peer, NetOutput output)
 {
     /// <summary>The maximum length of an input line, in bytes. This fits the largest gossip message in base64, with headroom.</summary>
-    public const int MaxLine = 2 << 20;
+    public const int MaxLineBytes = 2 << 20;
 
     /// <summary>The maximum number of commands in flight. Further commands are rejected.</summary>
-    public const int MaxCommands = 256;
+    public const int MaxInFlightCommands = 256;
 
     // A script that pipes in a few commands still needs their responses, but a parent that crashed does not, so the wait is short.
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly List<string> Fields = [.. NetJson.Lines.NetRequest.Properties.Where(p => !p.IsExtensionData).Select(p => p.Name)];
 
-    private readonly NetCommands _commands = new(peer, output);
+    private readonly NetCommandDispatcher _commands = new(peer, output);
     private readonly Lock _gate = new();
     private readonly HashSet<Task> _running = [];
     private readonly TaskCompletionSource<NetRequest?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -47,11 +47,11 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
 
         if (quit is null && !cancellationToken.IsCancellationRequested)
         {
-            await Task.WhenAny(Task.WhenAll(Running()), Task.Delay(Grace, cancellationToken));
+            await Task.WhenAny(Task.WhenAll(GetInFlightCommands()), Task.Delay(DrainTimeout, cancellationToken));
         }
 
         await _stop.CancelAsync();
-        await Task.WhenAll(Running());
+        await Task.WhenAll(GetInFlightCommands());
         _commands.Dispose();
         if (quit is not null)
         {
@@ -63,7 +63,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
     {
         try
         {
-            foreach (var line in InputLines.Read(input, MaxLine))
+            foreach (var line in BoundedLineReader.Read(input, MaxLineBytes))
             {
                 if (Parse(line) is not { } request)
                 {
@@ -91,7 +91,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
     {
         if (line is null)
         {
-            output.Write(new FailureReply($"The line exceeds {MaxLine} bytes and was skipped."));
+            output.Write(new FailureReply($"The line exceeds {MaxLineBytes} bytes and was skipped."));
             return null;
         }
 
@@ -103,7 +103,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
             {
                 output.Write(new FailureReply("The line is JSON null. Send a JSON object with id and cmd."));
             }
-            else if (request.Unknown is { } others && NameSuggestions.Validate(others.Keys, Fields, "field") is { } unknown)
+            else if (request.Unknown is { } unknownFields && NameSuggestions.Validate(unknownFields.Keys, Fields, "field") is { } unknown)
             {
                 output.Write(new FailureReply(unknown) { Id = request.Id });
             }
@@ -121,7 +121,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
                         : "The line is not a JSON object. Send a JSON object with id and cmd."
                 )
                 {
-                    Id = IdOf(line),
+                    Id = ReadId(line),
                 }
             );
         }
@@ -130,7 +130,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
     }
 
     /// <summary>Reads the id from a line that is valid JSON but has a field of the wrong type. Returns null if there is no id.</summary>
-    private static JsonElement? IdOf(byte[] line)
+    private static JsonElement? ReadId(byte[] line)
     {
         try
         {
@@ -147,19 +147,19 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
     {
         lock (_gate)
         {
-            if (_running.Count >= MaxCommands)
+            if (_running.Count >= MaxInFlightCommands)
             {
-                output.Write(new FailureReply($"Too many commands in flight; the maximum is {MaxCommands}. Wait for a response before sending another command.") { Id = request.Id });
+                output.Write(new FailureReply($"Too many commands in flight; the maximum is {MaxInFlightCommands}. Wait for a response before sending another command.") { Id = request.Id });
                 return;
             }
 
-            var running = Task.Run(() => AnswerAsync(request));
+            var running = Task.Run(() => ExecuteAsync(request));
             _running.Add(running);
-            running.ContinueWith(Ended, TaskScheduler.Default);
+            running.ContinueWith(OnCommandCompleted, TaskScheduler.Default);
         }
     }
 
-    private void Ended(Task task)
+    private void OnCommandCompleted(Task task)
     {
         lock (_gate)
         {
@@ -167,7 +167,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         }
     }
 
-    private List<Task> Running()
+    private List<Task> GetInFlightCommands()
     {
         lock (_gate)
         {
@@ -175,17 +175,17 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         }
     }
 
-    private async Task AnswerAsync(NetRequest request)
+    private async Task ExecuteAsync(NetRequest request)
     {
         // A publish command ends after its last message, so it has no default timeout.
-        using var late = request is { Cmd: "publish", TimeoutMs: null }
+        using var timeout = request is { Cmd: "publish", TimeoutMs: null }
             ? new CancellationTokenSource()
             : new CancellationTokenSource(request.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(Math.Max(ms, 1)) : DefaultTimeout);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _stop.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _stop.Token);
         NetReply reply;
         try
         {
-            reply = await _commands.RunAsync(request, either.Token);
+            reply = await _commands.RunAsync(request, linked.Token);
         }
         catch (OperationCanceledException)
         {

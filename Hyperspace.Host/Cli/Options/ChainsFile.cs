@@ -28,7 +28,7 @@ internal static class ChainsFile
     private const int MaxConfirmations = 10_000;
     private const ulong MaxFeeGwei = 1_000_000;
     private const ulong WeiPerGwei = 1_000_000_000;
-    private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+    private static readonly JsonDocumentOptions LenientJson = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
     /// <summary>
     /// Reads the chains from a file. Returns an empty list if <paramref name="file"/> is null and the data directory has no <see cref="Name"/>.
@@ -58,115 +58,115 @@ internal static class ChainsFile
         JsonNode? root;
         try
         {
-            root = StrictJson.ParseNode(text, Lenient);
+            root = StrictJson.ParseNode(text, LenientJson);
         }
         catch (JsonException e)
         {
             throw CommandException.Usage($"{source} is not valid JSON (line {e.LineNumber + 1}).");
         }
 
-        var file = new Part(root, source).Knows("chains");
-        var chains = file.Items("chains").Select(Chain).ToList();
-        var twice = chains.GroupBy(chain => chain.ChainId).FirstOrDefault(group => group.Count() > 1);
-        return twice is null ? chains : throw CommandException.Usage($"{source}: chain {twice.Key} is listed more than once.");
+        var file = new ConfigNode(root, source).RejectUnknownMembers("chains");
+        var chains = file.GetArray("chains").Select(ParseChain).ToList();
+        var duplicate = chains.GroupBy(chain => chain.ChainId).FirstOrDefault(group => group.Count() > 1);
+        return duplicate is null ? chains : throw CommandException.Usage($"{source}: chain {duplicate.Key} is listed more than once.");
     }
 
-    private static ChainOptions Chain(Part part)
+    private static ChainOptions ParseChain(ConfigNode node)
     {
-        part.Knows("chain", "chainId", "rpcUrl", "token", "escrow", "legacyEscrow", "confirmations", "maxFeeGwei");
-        var name = part.Text("chain") ?? throw part.Wrong("chain", "is missing. Specify base, arbitrum, a1, or a custom name together with chainId and token");
+        node.RejectUnknownMembers("chain", "chainId", "rpcUrl", "token", "escrow", "legacyEscrow", "confirmations", "maxFeeGwei");
+        var name = node.GetString("chain") ?? throw node.CreateError("chain", "is missing. Specify base, arbitrum, a1, or a custom name together with chainId and token");
         var known = KnownChains.Find(name);
-        var id = part.Number("chainId", 1, long.MaxValue)
+        var id = node.GetNumber("chainId", 1, long.MaxValue)
             ?? known?.ChainId
-            ?? throw part.Wrong("chainId", $"is missing, and '{name}' is not a built-in chain ({string.Join(", ", KnownChains.All.Select(k => k.Name))}). Specify the chain's ID");
+            ?? throw node.CreateError("chainId", $"is missing, and '{name}' is not a built-in chain ({string.Join(", ", KnownChains.All.Select(k => k.Name))}). Specify the chain's ID");
         if (known is not null && id != known.ChainId)
         {
-            throw part.Wrong("chainId", $"is {id}, but the ID of {known.Name} is {known.ChainId}. Remove chainId, or give the chain another name");
+            throw node.CreateError("chainId", $"is {id}, but the ID of {known.Name} is {known.ChainId}. Remove chainId, or give the chain another name");
         }
 
         var options = new ChainOptions
         {
             Name = known?.Name ?? name,
             ChainId = id,
-            RpcUrl = RpcUrl(part),
-            Token = part.Has("token")
-                ? Token(part.Inner("token"))
-                : known?.Token ?? throw part.Wrong("token", "is missing. Specify the address, name, version and currency of the payment token"),
-            Escrow = Address(part, "escrow"),
-            LegacyEscrow = Address(part, "legacyEscrow"),
+            RpcUrl = ParseRpcUrl(node),
+            Token = node.Has("token")
+                ? ParseToken(node.GetObject("token"))
+                : known?.Token ?? throw node.CreateError("token", "is missing. Specify the address, name, version and currency of the payment token"),
+            Escrow = ParseAddress(node, "escrow"),
+            LegacyEscrow = ParseAddress(node, "legacyEscrow"),
         };
         return options with
         {
-            Confirmations = (int)(part.Number("confirmations", 0, MaxConfirmations) ?? (ulong)(known?.Confirmations ?? options.Confirmations)),
-            MaxFeePerGasWei = part.Number("maxFeeGwei", 1, MaxFeeGwei) is { } gwei ? gwei * WeiPerGwei : options.MaxFeePerGasWei,
+            Confirmations = (int)(node.GetNumber("confirmations", 0, MaxConfirmations) ?? (ulong)(known?.Confirmations ?? options.Confirmations)),
+            MaxFeePerGasWei = node.GetNumber("maxFeeGwei", 1, MaxFeeGwei) is { } gwei ? gwei * WeiPerGwei : options.MaxFeePerGasWei,
         };
     }
 
-    private static Uri RpcUrl(Part part)
+    private static Uri ParseRpcUrl(ConfigNode node)
     {
-        var text = part.Text("rpcUrl")
-            ?? throw part.Wrong("rpcUrl", "is missing. Specify the chain's JSON-RPC URL, or env:NAME to read the URL from an environment variable");
+        var text = node.GetString("rpcUrl")
+            ?? throw node.CreateError("rpcUrl", "is missing. Specify the chain's JSON-RPC URL, or env:NAME to read the URL from an environment variable");
         if (text.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
         {
             var variable = text[EnvironmentPrefix.Length..];
             text = Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set
                 ? set
-                : throw part.Wrong("rpcUrl", $"refers to the environment variable {variable}, which is not set");
+                : throw node.CreateError("rpcUrl", $"refers to the environment variable {variable}, which is not set");
         }
 
         return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
             ? url
-            : throw part.Wrong("rpcUrl", "must be an http or https URL");
+            : throw node.CreateError("rpcUrl", "must be an http or https URL");
     }
 
-    private static ChainToken Token(Part part)
+    private static ChainToken ParseToken(ConfigNode node)
     {
-        part.Knows("address", "name", "version", "currency");
-        var currency = part.Text("currency") ?? "USDC";
+        node.RejectUnknownMembers("address", "name", "version", "currency");
+        var currency = node.GetString("currency") ?? "USDC";
         return new ChainToken(
-            Address(part, "address") ?? throw part.Wrong("address", "is missing"),
-            part.Text("name") ?? throw part.Wrong("name", "is missing. Specify the name from the token's EIP-712 domain"),
-            part.Text("version") ?? throw part.Wrong("version", "is missing. Specify the version from the token's EIP-712 domain"),
-            Currency.TryParse(currency, out _) ? currency : throw part.Wrong("currency", $"'{currency}' is not a valid currency code")
+            ParseAddress(node, "address") ?? throw node.CreateError("address", "is missing"),
+            node.GetString("name") ?? throw node.CreateError("name", "is missing. Specify the name from the token's EIP-712 domain"),
+            node.GetString("version") ?? throw node.CreateError("version", "is missing. Specify the version from the token's EIP-712 domain"),
+            Currency.TryParse(currency, out _) ? currency : throw node.CreateError("currency", $"'{currency}' is not a valid currency code")
         );
     }
 
-    private static ReadOnlyMemory<byte>? Address(Part part, string member) =>
-        part.Text(member) is not { } text ? (ReadOnlyMemory<byte>?)null
+    private static ReadOnlyMemory<byte>? ParseAddress(ConfigNode node, string member) =>
+        node.GetString(member) is not { } text ? (ReadOnlyMemory<byte>?)null
         : EvmAddress.TryParse(text) is { } address ? (ReadOnlyMemory<byte>?)address
-        : throw part.Wrong(member, $"'{text}' is not a valid address: expected 0x and 40 hex digits, in lowercase or with a valid EIP-55 checksum");
+        : throw node.CreateError(member, $"'{text}' is not a valid address: expected 0x and 40 hex digits, in lowercase or with a valid EIP-55 checksum");
 
     /// <summary>A JSON object in the chains file, with its path for error messages.</summary>
-    private sealed class Part(JsonNode? node, string path)
+    private sealed class ConfigNode(JsonNode? node, string path)
     {
         private readonly JsonObject _object = node as JsonObject ?? throw CommandException.Usage($"{path}: expected a JSON object.");
 
-        public Part Knows(params string[] members) =>
+        public ConfigNode RejectUnknownMembers(params string[] members) =>
             NameSuggestions.Validate(_object.Select(m => m.Key), members, "member") is { } unknown ? throw CommandException.Usage($"{path}: {unknown}") : this;
 
         public bool Has(string member) => _object[member] is not null;
 
-        public string? Text(string member) =>
+        public string? GetString(string member) =>
             _object[member] switch
             {
                 null => null,
                 JsonValue value when value.TryGetValue<string>(out var text) && text.Length > 0 => text,
-                _ => throw Wrong(member, "must be a non-empty string"),
+                _ => throw CreateError(member, "must be a non-empty string"),
             };
 
-        public ulong? Number(string member, ulong min, ulong max) =>
+        public ulong? GetNumber(string member, ulong min, ulong max) =>
             _object[member] switch
             {
                 null => null,
                 JsonValue value when value.TryGetValue<ulong>(out var number) && number >= min && number <= max => number,
-                _ => throw Wrong(member, $"must be an integer from {min} to {max}"),
+                _ => throw CreateError(member, $"must be an integer from {min} to {max}"),
             };
 
-        public Part Inner(string member) => new(_object[member], $"{path}: {member}");
+        public ConfigNode GetObject(string member) => new(_object[member], $"{path}: {member}");
 
-        public IEnumerable<Part> Items(string member) =>
-            _object[member] is JsonArray items ? items.Select((item, i) => new Part(item, $"{path}: {member}[{i}]")) : throw Wrong(member, "must be an array");
+        public IEnumerable<ConfigNode> GetArray(string member) =>
+            _object[member] is JsonArray items ? items.Select((item, i) => new ConfigNode(item, $"{path}: {member}[{i}]")) : throw CreateError(member, "must be an array");
 
-        public CommandException Wrong(string member, string how) => CommandException.Usage($"{path}: {member} {how}.");
+        public CommandException CreateError(string member, string problem) => CommandException.Usage($"{path}: {member} {problem}.");
     }
 }

@@ -11,22 +11,22 @@ internal static class ClusterAddress
     /// <summary>
     /// Returns an endpoint with a free port on the local address that routes to the database. The other processes reach the database over the same network.
     /// </summary>
-    public static ClusterEndpoint Towards(DatabaseUrl database)
+    public static ClusterEndpoint FromDatabaseRoute(DatabaseUrl database)
     {
         try
         {
             // Connecting a UDP socket sends nothing. The operating system only looks up the route.
             using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
             socket.Connect(database.Host, database.Port);
-            return At(((IPEndPoint)socket.LocalEndPoint!).Address);
+            return FromLocalAddress(((IPEndPoint)socket.LocalEndPoint!).Address);
         }
         catch (Exception e) when (e is SocketException or NotSupportedException or ArgumentException)
         {
             // There is no IPv4 route. If the database is unreachable, connecting to it later reports the error.
-            return At(IPAddress.Loopback);
+            return FromLocalAddress(IPAddress.Loopback);
         }
     }
 
     /// <summary>Returns an endpoint with a free port on a local address, or on loopback if the address is public.</summary>
-    public static ClusterEndpoint At(IPAddress address) => new((PublicAddresses.IsPublic(address) ? IPAddress.Loopback : address).ToString(), 0);
+    public static ClusterEndpoint FromLocalAddress(IPAddress address) => new((PublicAddresses.IsPublic(address) ? IPAddress.Loopback : address).ToString(), 0);
 }

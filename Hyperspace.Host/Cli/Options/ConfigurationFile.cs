@@ -17,8 +17,8 @@ internal sealed class ConfigurationFile
     /// <summary>The name of the file in the data directory.</summary>
     public const string Name = "config.json";
 
-    private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
-    private static readonly Lazy<IReadOnlyList<string>> Known = new(() => [.. new StartOptions().All.Select(Settings.NameOf)]);
+    private static readonly JsonDocumentOptions LenientJson = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+    private static readonly Lazy<IReadOnlyList<string>> KnownSettings = new(() => [.. new StartOptions().All.Select(Settings.GetSettingName)]);
     private readonly JsonObject _values;
 
     private ConfigurationFile(string path, JsonObject values) => (Path, _values) = (path, values);
@@ -47,8 +47,8 @@ internal sealed class ConfigurationFile
         try
         {
             var values =
-                StrictJson.ParseNode(text, Lenient) as JsonObject ?? throw CommandException.Usage($"{source}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
-            return NameSuggestions.Validate(values.Select(m => m.Key), Known.Value, "setting") is { } unknown
+                StrictJson.ParseNode(text, LenientJson) as JsonObject ?? throw CommandException.Usage($"{source}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
+            return NameSuggestions.Validate(values.Select(m => m.Key), KnownSettings.Value, "setting") is { } unknown
                 ? throw CommandException.Usage($"{source}: {unknown}")
                 : values;
         }
@@ -60,17 +60,17 @@ internal sealed class ConfigurationFile
 
     /// <summary>Returns a setting in command-line syntax, with array items joined by commas, or null if the file does not contain the setting.</summary>
     /// <exception cref="CommandException">The value is not a string, a number or an array of strings.</exception>
-    public string? Text(string name) =>
+    public string? GetString(string name) =>
         _values[name] switch
         {
             null => null,
-            JsonArray list => string.Join(',', list.Select(item => Scalar(item, name))),
-            var one => Scalar(one, name),
+            JsonArray list => string.Join(',', list.Select(item => FormatScalar(item, name))),
+            var one => FormatScalar(one, name),
         };
 
     /// <summary>Returns a Boolean setting, or null if the file does not contain the setting.</summary>
     /// <exception cref="CommandException">The value is not a Boolean.</exception>
-    public bool? Flag(string name) =>
+    public bool? GetBoolean(string name) =>
         _values[name] switch
         {
             null => null,
@@ -78,7 +78,7 @@ internal sealed class ConfigurationFile
             _ => throw CommandException.Usage($"{Path}: {name} must be true or false."),
         };
 
-    private string Scalar(JsonNode? value, string name) =>
+    private string FormatScalar(JsonNode? value, string name) =>
         value?.GetValueKind() switch
         {
             JsonValueKind.String => value.GetValue<string>(),

@@ -7,7 +7,7 @@ namespace Hyperspace.Host.Cli.Options;
 /// <summary>The <c>start</c> options that store a peer's journals in a database and enable failover between several processes.</summary>
 internal sealed class DatabaseOption
 {
-    private const int LongestName = 64;
+    private const int MaxClusterNameLength = 64;
     private const string Off = "off";
 
     /// <summary>The <c>--database</c> option, which specifies the PostgreSQL URL.</summary>
@@ -42,9 +42,9 @@ internal sealed class DatabaseOption
     /// <exception cref="CommandException">A value is invalid.</exception>
     public DatabaseOptions? Read(ParseResult parsed)
     {
-        var (address, source) = Settings.Given(parsed, Url, "DATABASE", "");
-        var (cluster, clusterSource) = Settings.Given(parsed, Cluster, "CLUSTER", "");
-        var listen = Settings.Given(parsed, Listen, "CLUSTER_LISTEN", "");
+        var (address, source) = Settings.Resolve(parsed, Url, "DATABASE", "");
+        var (cluster, clusterSource) = Settings.Resolve(parsed, Cluster, "CLUSTER", "");
+        var listen = Settings.Resolve(parsed, Listen, "CLUSTER_LISTEN", "");
         if (cluster.Length == 0 && listen.Text.Length > 0)
         {
             throw CommandException.Usage($"{listen.Source}: this setting requires a cluster. Specify a cluster name with --cluster.");
@@ -57,9 +57,9 @@ internal sealed class DatabaseOption
                 : throw CommandException.Usage($"{clusterSource}: a cluster requires a shared database. Specify one with --database postgres://USER:PASSWORD@HOST/NAME.");
         }
 
-        if (cluster.Length > LongestName || cluster.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('-' or '_' or '.')))
+        if (cluster.Length > MaxClusterNameLength || cluster.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('-' or '_' or '.')))
         {
-            throw CommandException.Usage($"{clusterSource}: invalid cluster name. Use at most {LongestName} letters, digits, dots, hyphens and underscores.");
+            throw CommandException.Usage($"{clusterSource}: invalid cluster name. Use at most {MaxClusterNameLength} letters, digits, dots, hyphens and underscores.");
         }
 
         if (!DatabaseUrl.TryParse(address, out var url, out var error))
@@ -69,6 +69,6 @@ internal sealed class DatabaseOption
 
         return cluster.Length == 0
             ? new DatabaseOptions(url)
-            : new DatabaseOptions(url, cluster) { Listen = listen.Text == Off ? null : StartOptions.EndpointOf(listen) ?? ClusterAddress.Towards(url) };
+            : new DatabaseOptions(url, cluster) { Listen = listen.Text == Off ? null : StartOptions.ParseEndpoint(listen) ?? ClusterAddress.FromDatabaseRoute(url) };
     }
 }

@@ -7,7 +7,7 @@ namespace Hyperspace.Host.Cli.Options;
 /// <summary>The <c>start</c> option that selects the embedding model: either an HTTP endpoint or an ONNX model in a local folder.</summary>
 internal sealed class EmbedderOption
 {
-    private const string Folder = "onnx=FOLDER (a folder with " + OnnxModel.ModelFile + " and " + OnnxModel.VocabularyFile + ")";
+    private const string OnnxSyntax = "onnx=FOLDER (a folder with " + OnnxModel.ModelFile + " and " + OnnxModel.VocabularyFile + ")";
 
     /// <summary>The <c>--embedder</c> option.</summary>
     public Option<string?> Option { get; } =
@@ -15,7 +15,7 @@ internal sealed class EmbedderOption
         {
             Description =
                 $"The embedding model for searching capabilities and notes: openai=http://127.0.0.1:8000/v1,model=NAME, "
-                    + $"ollama=http://127.0.0.1:11434,model=NAME or {Folder}. Set {ModelEndpointOption.KeyVariable} if the endpoint needs an API key, and "
+                    + $"ollama=http://127.0.0.1:11434,model=NAME or {OnnxSyntax}. Set {ModelEndpointOption.KeyVariable} if the endpoint needs an API key, and "
                     + $"HYPERSPACE_ONNXRUNTIME to the ONNX Runtime library's path if it is not found (default: none, search uses words and character "
                     + $"n-grams). [env: HYPERSPACE_EMBEDDER]",
         };
@@ -23,8 +23,8 @@ internal sealed class EmbedderOption
     /// <summary>Reads the embedding model, or returns null if none is configured.</summary>
     public IEmbeddingModel? Read(ParseResult parsed)
     {
-        var (text, source) = Settings.Given(parsed, Option, "EMBEDDER", "");
-        return text.Length == 0 ? null : Parse(text, ModelEndpointOption.Key(), out var error) ?? throw CommandException.Usage($"{source}: {error}");
+        var (text, source) = Settings.Resolve(parsed, Option, "EMBEDDER", "");
+        return text.Length == 0 ? null : Parse(text, ModelEndpointOption.GetApiKey(), out var error) ?? throw CommandException.Usage($"{source}: {error}");
     }
 
     /// <summary>Parses the option's value. Returns null and an error message if the value is invalid.</summary>
@@ -34,20 +34,20 @@ internal sealed class EmbedderOption
         if (!text.TrimStart().StartsWith(Prefix, StringComparison.OrdinalIgnoreCase))
         {
             var endpoint = ModelEndpointOption.Parse(text, key, out error);
-            error += endpoint is null ? $" For a local model, use {Folder}." : "";
+            error += endpoint is null ? $" For a local model, use {OnnxSyntax}." : "";
             return endpoint;
         }
 
         var folder = text.TrimStart()[Prefix.Length..].Trim();
         if (folder.Length == 0 || folder.Contains('\0', StringComparison.Ordinal))
         {
-            error = $"the model folder is missing or invalid. Use {Folder}.";
+            error = $"the model folder is missing or invalid. Use {OnnxSyntax}.";
             return null;
         }
 
         var model = new OnnxModel(Path.GetFullPath(folder));
         string[] missing = [.. new[] { OnnxModel.ModelFile, OnnxModel.VocabularyFile }.Where(f => !File.Exists(model.GetFilePath(f)))];
-        error = missing.Length == 0 ? "" : $"{string.Join(" and ", missing)} not found in {model.Folder}. Use {Folder}.";
+        error = missing.Length == 0 ? "" : $"{string.Join(" and ", missing)} not found in {model.Folder}. Use {OnnxSyntax}.";
         return missing.Length == 0 ? model : null;
     }
 }

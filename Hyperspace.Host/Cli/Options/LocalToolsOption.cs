@@ -15,7 +15,7 @@ internal sealed class LocalToolsOption
     public const string None = "none";
 
     /// <summary>The <c>--local-tools</c> option.</summary>
-    public Option<string?> Which { get; } =
+    public Option<string?> Selection { get; } =
         new("--local-tools")
         {
             Description = "The built-in tools to enable for this peer's own agents: all or none. Other peers cannot see these tools (default: all). "
@@ -44,19 +44,19 @@ internal sealed class LocalToolsOption
     /// <exception cref="CommandException">A value is invalid.</exception>
     public LocalToolOptions? Read(ParseResult parsed)
     {
-        var which = Settings.Given(parsed, Which, "LOCAL_TOOLS", All);
-        var search = Settings.Given(parsed, Search, "SEARCH_URL", "");
+        var selection = Settings.Resolve(parsed, Selection, "LOCAL_TOOLS", All);
+        var search = Settings.Resolve(parsed, Search, "SEARCH_URL", "");
         var url = Uri.TryCreate(search.Text, UriKind.Absolute, out var address) && address.Scheme is "http" or "https" ? address : null;
         if (search.Text.Length > 0 && url is null)
         {
             throw CommandException.Usage($"{search.Source}: invalid search URL '{search.Text}'. Specify an http or https URL, such as https://searx.example/search.");
         }
 
-        return which.Text switch
+        return selection.Text switch
         {
-            All => new LocalToolOptions { Folders = FoldersOf(Settings.Given(parsed, Folders, "TOOL_FOLDER", "")), Search = url },
+            All => new LocalToolOptions { Folders = ParseFolders(Settings.Resolve(parsed, Folders, "TOOL_FOLDER", "")), Search = url },
             None => null,
-            _ => throw CommandException.Usage($"{which.Source}: invalid value '{which.Text}'. Specify {All} or {None}."),
+            _ => throw CommandException.Usage($"{selection.Source}: invalid value '{selection.Text}'. Specify {All} or {None}."),
         };
     }
 
@@ -65,19 +65,19 @@ internal sealed class LocalToolsOption
         HyperspaceClientOptions.WorkingFolder(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
 
     /// <summary>Returns the working directory as the only tool folder, or no folders if it is the home directory or above.</summary>
-    internal static IReadOnlyList<string> DefaultFolders(string current, string home) =>
+    internal static IReadOnlyList<string> GetDefaultFolders(string current, string home) =>
         HyperspaceClientOptions.WorkingFolder(current, home) is { } folder ? [folder] : [];
 
-    private static IReadOnlyList<string> FoldersOf((string Text, string Source) given)
+    private static IReadOnlyList<string> ParseFolders((string Text, string Source) setting)
     {
-        if (given.Text.Length == 0)
+        if (setting.Text.Length == 0)
         {
-            return DefaultFolders(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
+            return GetDefaultFolders(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
         }
 
-        var folders = given.Text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(Path.GetFullPath).ToList();
+        var folders = setting.Text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(Path.GetFullPath).ToList();
         return folders.Find(folder => !Directory.Exists(folder)) is { } missing
-            ? throw CommandException.Usage($"{given.Source}: folder '{missing}' does not exist.")
+            ? throw CommandException.Usage($"{setting.Source}: folder '{missing}' does not exist.")
             : [.. folders.Select(Path.TrimEndingDirectorySeparator)];
     }
 }

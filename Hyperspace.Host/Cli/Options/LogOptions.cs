@@ -23,9 +23,9 @@ internal sealed class LogOptions
     /// <exception cref="CommandException">The log level or format is invalid.</exception>
     public LogSettings Read(ParseResult parsed)
     {
-        var format = Settings.Given(parsed, Format, "LOG_FORMAT", Text);
+        var format = Settings.Resolve(parsed, Format, "LOG_FORMAT", Text);
         return new LogSettings(
-            LogSettings.LevelOf(Settings.Given(parsed, Level, LogSettings.LevelVariable, nameof(LogLevel.Information))),
+            LogSettings.ParseLevel(Settings.Resolve(parsed, Level, LogSettings.LevelVariable, nameof(LogLevel.Information))),
             format.Text switch
             {
                 Text => false,

@@ -7,30 +7,30 @@ namespace Hyperspace.Host.Cli.Options;
 /// <summary>A <c>start</c> option that specifies a model endpoint, such as <c>--reflector openai=http://127.0.0.1:8000/v1,model=NAME</c>.</summary>
 /// <param name="name">The option name, such as <c>--reflector</c>.</param>
 /// <param name="variable">The name of the option's environment variable, without the <c>HYPERSPACE_</c> prefix.</param>
-/// <param name="use">Help text that describes the model's purpose and the behavior without a model.</param>
-internal sealed class ModelEndpointOption(string name, string variable, string use)
+/// <param name="purpose">Help text that describes the model's purpose and the behavior without a model.</param>
+internal sealed class ModelEndpointOption(string name, string variable, string purpose)
 {
     internal const string KeyVariable = "HYPERSPACE_MODEL_KEY";
-    private const string Form = "Use openai=URL,model=NAME or ollama=URL,model=NAME";
+    private const string SyntaxHint = "Use openai=URL,model=NAME or ollama=URL,model=NAME";
 
     /// <summary>The option to add to the command.</summary>
     public Option<string?> Option { get; } =
         new(name)
         {
             Description =
-                $"{use} Use openai=http://127.0.0.1:8000/v1,model=NAME or ollama=http://127.0.0.1:11434,model=NAME, and set {KeyVariable} if the "
+                $"{purpose} Use openai=http://127.0.0.1:8000/v1,model=NAME or ollama=http://127.0.0.1:11434,model=NAME, and set {KeyVariable} if the "
                     + $"endpoint needs an API key (default: none). [env: HYPERSPACE_{variable}]",
         };
 
     /// <summary>Reads the model endpoint, or returns null if none is configured.</summary>
     public ModelEndpoint? Read(ParseResult parsed)
     {
-        var (text, source) = Settings.Given(parsed, Option, variable, "");
-        return text.Length == 0 ? null : Parse(text, Key(), out var error) ?? throw CommandException.Usage($"{source}: {error}");
+        var (text, source) = Settings.Resolve(parsed, Option, variable, "");
+        return text.Length == 0 ? null : Parse(text, GetApiKey(), out var error) ?? throw CommandException.Usage($"{source}: {error}");
     }
 
     /// <summary>Returns the API key for model endpoints, or null if none is set.</summary>
-    internal static string? Key() => Environment.GetEnvironmentVariable(KeyVariable) is { Length: > 0 } key ? key : null;
+    internal static string? GetApiKey() => Environment.GetEnvironmentVariable(KeyVariable) is { Length: > 0 } key ? key : null;
 
     /// <summary>
     /// Parses the option's value. Returns null and an error message if the value is invalid. The message never includes the value, because users paste API keys
@@ -39,17 +39,17 @@ internal sealed class ModelEndpointOption(string name, string variable, string u
     internal static ModelEndpoint? Parse(string text, string? key, out string error)
     {
         var parts = text.Split(',', 2, StringSplitOptions.TrimEntries);
-        var (wire, address) = Pair(parts[0]);
-        var (label, model) = parts.Length == 2 ? Pair(parts[1]) : ("", "");
-        ModelWire? spoken = wire switch
+        var (wire, address) = SplitPair(parts[0]);
+        var (label, model) = parts.Length == 2 ? SplitPair(parts[1]) : ("", "");
+        ModelWire? protocol = wire switch
         {
             "openai" => ModelWire.OpenAI,
             "ollama" => ModelWire.Ollama,
             _ => null,
         };
-        if (spoken is null || label != "model" || model.Length is 0 or > 256 || model.Any(char.IsControl))
+        if (protocol is null || label != "model" || model.Length is 0 or > 256 || model.Any(char.IsControl))
         {
-            error = $"invalid model specification. {Form}.";
+            error = $"invalid model specification. {SyntaxHint}.";
             return null;
         }
 
@@ -59,7 +59,7 @@ internal sealed class ModelEndpointOption(string name, string variable, string u
             || url.UserInfo.Length + url.Query.Length + url.Fragment.Length > 0
         )
         {
-            error = $"invalid model URL. {Form}, with an http or https URL that has no user, query or fragment. Put the API key in {KeyVariable}.";
+            error = $"invalid model URL. {SyntaxHint}, with an http or https URL that has no user, query or fragment. Put the API key in {KeyVariable}.";
             return null;
         }
 
@@ -70,9 +70,9 @@ internal sealed class ModelEndpointOption(string name, string variable, string u
         }
 
         error = "";
-        return new ModelEndpoint(spoken.Value, url, model, key);
+        return new ModelEndpoint(protocol.Value, url, model, key);
     }
 
-    private static (string Name, string Value) Pair(string text) =>
+    private static (string Name, string Value) SplitPair(string text) =>
         text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at ? (text[..at].Trim().ToLowerInvariant(), text[(at + 1)..].Trim()) : (text, "");
 }

@@ -11,35 +11,35 @@ internal sealed class RelayLimitOptions
     private static readonly RelayServiceOptions Default = new();
 
     public Option<string?> Reservations { get; } =
-        New(
+        CreateOption(
             "--relay-reservations",
             $"With --profile relay, the maximum number of peers that can hold a reservation at the same time (default: {Default.MaxReservations}). "
                 + $"[env: HYPERSPACE_RELAY_RESERVATIONS]"
         );
 
     public Option<string?> ReservationsPerIp { get; } =
-        New(
+        CreateOption(
             "--relay-reservations-per-ip",
             $"With --profile relay, the maximum number of reservations per IP address (default: {Default.MaxReservationsPerIp}). "
                 + $"[env: HYPERSPACE_RELAY_RESERVATIONS_PER_IP]"
         );
 
     public Option<string?> Circuits { get; } =
-        New(
+        CreateOption(
             "--relay-circuits",
             $"With --profile relay, the maximum number of concurrent circuits from one peer, and to one peer (default: "
                 + $"{Default.MaxCircuitsPerPeer}). [env: HYPERSPACE_RELAY_CIRCUITS]"
         );
 
     public Option<string?> Bytes { get; } =
-        New(
+        CreateOption(
             "--relay-bytes",
             $"With --profile relay, the maximum number of bytes per circuit in each direction, or 0 for no limit (default: "
                 + $"{Default.CircuitLimit.Bytes}). [env: HYPERSPACE_RELAY_BYTES]"
         );
 
     public Option<string?> Seconds { get; } =
-        New(
+        CreateOption(
             "--relay-seconds",
             $"With --profile relay, the maximum duration of a circuit in seconds, or 0 for no limit (default: "
                 + $"{Default.CircuitLimit.Duration.TotalSeconds}). [env: HYPERSPACE_RELAY_SECONDS]"
@@ -48,20 +48,20 @@ internal sealed class RelayLimitOptions
     public RelayServiceOptions Read(ParseResult parsed) =>
         Default with
         {
-            MaxReservations = Number(parsed, Reservations, "RELAY_RESERVATIONS", Default.MaxReservations, 1),
-            MaxReservationsPerIp = Number(parsed, ReservationsPerIp, "RELAY_RESERVATIONS_PER_IP", Default.MaxReservationsPerIp, 1),
-            MaxCircuitsPerPeer = Number(parsed, Circuits, "RELAY_CIRCUITS", Default.MaxCircuitsPerPeer, 1),
+            MaxReservations = ReadInteger(parsed, Reservations, "RELAY_RESERVATIONS", Default.MaxReservations, 1),
+            MaxReservationsPerIp = ReadInteger(parsed, ReservationsPerIp, "RELAY_RESERVATIONS_PER_IP", Default.MaxReservationsPerIp, 1),
+            MaxCircuitsPerPeer = ReadInteger(parsed, Circuits, "RELAY_CIRCUITS", Default.MaxCircuitsPerPeer, 1),
             CircuitLimit = new RelayLimit(
-                TimeSpan.FromSeconds(Number(parsed, Seconds, "RELAY_SECONDS", (int)Default.CircuitLimit.Duration.TotalSeconds, 0)),
-                (ulong)Number(parsed, Bytes, "RELAY_BYTES", (int)Default.CircuitLimit.Bytes, 0)
+                TimeSpan.FromSeconds(ReadInteger(parsed, Seconds, "RELAY_SECONDS", (int)Default.CircuitLimit.Duration.TotalSeconds, 0)),
+                (ulong)ReadInteger(parsed, Bytes, "RELAY_BYTES", (int)Default.CircuitLimit.Bytes, 0)
             ),
         };
 
-    private static Option<string?> New(string name, string description) => new(name) { Description = description };
+    private static Option<string?> CreateOption(string name, string description) => new(name) { Description = description };
 
-    private static int Number(ParseResult parsed, Option<string?> option, string variable, int fallback, int min)
+    private static int ReadInteger(ParseResult parsed, Option<string?> option, string variable, int defaultValue, int min)
     {
-        var (text, source) = Settings.Given(parsed, option, variable, fallback.ToString(CultureInfo.InvariantCulture));
+        var (text, source) = Settings.Resolve(parsed, option, variable, defaultValue.ToString(CultureInfo.InvariantCulture));
         return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= min
             ? number
             : throw CommandException.Usage($"{source}: invalid value '{text}'. Specify an integer from {min} to {int.MaxValue}.");

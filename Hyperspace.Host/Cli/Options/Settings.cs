@@ -17,9 +17,9 @@ internal sealed record Setting(string Name, string Value, string Source);
 internal sealed class Settings
 {
     /// <summary>The source name of a setting that has its default value.</summary>
-    public const string Default = "default";
+    public const string DefaultSource = "default";
 
-    private static readonly ConditionalWeakTable<ParseResult, Settings> All = [];
+    private static readonly ConditionalWeakTable<ParseResult, Settings> Cache = [];
     private readonly ConfigurationFile _file;
     private readonly List<Setting> _used = [];
 
@@ -27,7 +27,7 @@ internal sealed class Settings
 
     /// <summary>Returns the settings for a parsed command line.</summary>
     /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
-    public static Settings Of(ParseResult parsed) => All.GetValue(parsed, p => new Settings(ConfigurationFile.Read(p.GetValue(CommonOptions.Data)!.FullName)));
+    public static Settings For(ParseResult parsed) => Cache.GetValue(parsed, p => new Settings(ConfigurationFile.Read(p.GetValue(CommonOptions.Data)!.FullName)));
 
     /// <summary>The path of the configuration file, which might not exist.</summary>
     public string File => _file.Path;
@@ -39,42 +39,42 @@ internal sealed class Settings
     /// <param name="parsed">The parsed command line.</param>
     /// <param name="option">The option to resolve.</param>
     /// <param name="variable">The name of the option's environment variable, without the <c>HYPERSPACE_</c> prefix.</param>
-    /// <param name="fallback">The default value.</param>
+    /// <param name="defaultValue">The default value.</param>
     /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
-    public static (string Text, string Source) Given(ParseResult parsed, Option<string?> option, string variable, string fallback) =>
-        Of(parsed).Given(parsed.GetValue(option), option.Name, variable, fallback);
+    public static (string Text, string Source) Resolve(ParseResult parsed, Option<string?> option, string variable, string defaultValue) =>
+        For(parsed).Resolve(parsed.GetValue(option), option.Name, variable, defaultValue);
 
-    /// <inheritdoc cref="Given(ParseResult, Option{string}, string, string)"/>
-    public static (string Text, string Source) Given(ParseResult parsed, Option<string[]> option, string variable, string fallback) =>
-        Of(parsed).Given(parsed.GetValue(option) is { Length: > 0 } several ? string.Join(',', several) : null, option.Name, variable, fallback);
+    /// <inheritdoc cref="Resolve(ParseResult, Option{string}, string, string)"/>
+    public static (string Text, string Source) Resolve(ParseResult parsed, Option<string[]> option, string variable, string defaultValue) =>
+        For(parsed).Resolve(parsed.GetValue(option) is { Length: > 0 } values ? string.Join(',', values) : null, option.Name, variable, defaultValue);
 
     /// <summary>Returns whether a flag is set on the command line or in the configuration file.</summary>
     /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
     public static bool IsSet(ParseResult parsed, Option<bool> option)
     {
-        var settings = Of(parsed);
-        var name = NameOf(option);
+        var settings = For(parsed);
+        var name = GetSettingName(option);
         var (isSet, source) =
             parsed.GetValue(option) ? (true, option.Name)
-            : settings._file.Flag(name) is { } said ? (said, settings._file.Path)
-            : (false, Default);
+            : settings._file.GetBoolean(name) is { } fileValue ? (fileValue, settings._file.Path)
+            : (false, DefaultSource);
         settings._used.Add(new Setting(name, isSet ? "true" : "false", source));
         return isSet;
     }
 
     /// <summary>Returns an option's key in the configuration file.</summary>
-    public static string NameOf(Option option) => option.Name.TrimStart('-');
+    public static string GetSettingName(Option option) => option.Name.TrimStart('-');
 
-    private (string Text, string Source) Given(string? text, string option, string variable, string fallback)
+    private (string Text, string Source) Resolve(string? text, string option, string variable, string defaultValue)
     {
         variable = "HYPERSPACE_" + variable;
         var name = option.TrimStart('-');
         var (value, source) =
             text is not null ? (text, option)
             : Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set ? (set, variable)
-            : _file.Text(name) is { } written ? (written, $"{_file.Path}: {name}")
-            : (fallback, Default);
-        _used.Add(new Setting(name, HiddenPasswords.In(value), source));
-        return (value, source == Default ? option : source);
+            : _file.GetString(name) is { } fileValue ? (fileValue, $"{_file.Path}: {name}")
+            : (defaultValue, DefaultSource);
+        _used.Add(new Setting(name, PasswordRedactor.Redact(value), source));
+        return (value, source == DefaultSource ? option : source);
     }
 }

@@ -46,12 +46,12 @@ internal sealed class StartOptions
 
     private readonly Option<bool> _mdns = new("--mdns") { Description = "Discover peers and advertise this peer on the local network with multicast DNS." };
 
-    private readonly Option<string?> _credit = new("--max-credit")
+    private readonly Option<string?> _maxCredit = new("--max-credit")
     {
         Description = "The maximum deposit, in USDC, to accept from a payer on credit (default: 10). [env: HYPERSPACE_MAX_CREDIT]",
     };
 
-    private readonly Option<bool> _keep = new("--no-refunds")
+    private readonly Option<bool> _noRefunds = new("--no-refunds")
     {
         Description = "Do not refund calls whose tool failed. By default, failed calls are refunded up to a limit per payer.",
     };
@@ -71,10 +71,10 @@ internal sealed class StartOptions
 
     private readonly ModelEndpointOption _planner = new("--planner", "PLANNER", "The model that plans tasks on request. Without a model, callers must supply their own plans.");
 
-    private readonly RelayLimitOptions _limits = new();
+    private readonly RelayLimitOptions _relayLimits = new();
     private readonly PayCommandOptions _pay = new();
     private readonly EmbedderOption _embedder = new();
-    private readonly LocalToolsOption _local = new();
+    private readonly LocalToolsOption _localTools = new();
     private readonly Option<string?> _akka = new("--akka-listen")
     {
         Description =
@@ -97,13 +97,13 @@ internal sealed class StartOptions
             _profile,
             _relay,
             _mdns,
-            _limits.Reservations,
-            _limits.ReservationsPerIp,
-            _limits.Circuits,
-            _limits.Bytes,
-            _limits.Seconds,
-            _credit,
-            _keep,
+            _relayLimits.Reservations,
+            _relayLimits.ReservationsPerIp,
+            _relayLimits.Circuits,
+            _relayLimits.Bytes,
+            _relayLimits.Seconds,
+            _maxCredit,
+            _noRefunds,
             _chains,
             _stripe.Key,
             _stripe.PaymentMethod,
@@ -111,9 +111,9 @@ internal sealed class StartOptions
             _reflector.Option,
             _planner.Option,
             _embedder.Option,
-            _local.Which,
-            _local.Folders,
-            _local.Search,
+            _localTools.Selection,
+            _localTools.Folders,
+            _localTools.Search,
             _akka,
             _database.Url,
             _database.Cluster,
@@ -132,27 +132,27 @@ internal sealed class StartOptions
         {
             DataDirectory = data,
             Database = _database.Read(parsed),
-            Remote = EndpointOf(Settings.Given(parsed, _akka, "AKKA_LISTEN", "")),
-            Listen = Addresses(Settings.Given(parsed, _listen, "LISTEN", DefaultListen)),
-            Bootstrap = Addresses(Settings.Given(parsed, _bootstrap, "BOOTSTRAP", "")),
-            Profile = ProfileOf(Settings.Given(parsed, _profile, "PROFILE", "full")),
-            Relays = WithPeers(Settings.Given(parsed, _relay, "RELAY", "")),
-            RelayService = _limits.Read(parsed),
+            Remote = ParseEndpoint(Settings.Resolve(parsed, _akka, "AKKA_LISTEN", "")),
+            Listen = ParseAddresses(Settings.Resolve(parsed, _listen, "LISTEN", DefaultListen)),
+            Bootstrap = ParseAddresses(Settings.Resolve(parsed, _bootstrap, "BOOTSTRAP", "")),
+            Profile = ParseProfile(Settings.Resolve(parsed, _profile, "PROFILE", "full")),
+            Relays = ParseAddressesWithPeerIds(Settings.Resolve(parsed, _relay, "RELAY", "")),
+            RelayService = _relayLimits.Read(parsed),
             Mdns = Settings.IsSet(parsed, _mdns),
             Pay = _pay.Read(parsed),
-            LocalTools = _local.Read(parsed),
+            LocalTools = _localTools.Read(parsed),
             Learning = new LearningOptions
             {
                 Reflector = _reflector.Read(parsed),
                 Planner = _planner.Read(parsed),
                 Embedder = _embedder.Read(parsed),
             },
-            MaxCreditMicro = CreditOf(Settings.Given(parsed, _credit, "MAX_CREDIT", "10")),
-            RefundsFailedCalls = !Settings.IsSet(parsed, _keep),
-            Chains = ChainsFile.Read(Settings.Given(parsed, _chains, "CHAINS", "").Text is { Length: > 0 } file ? file : null, data),
+            MaxCreditMicro = ParseMaxCredit(Settings.Resolve(parsed, _maxCredit, "MAX_CREDIT", "10")),
+            RefundsFailedCalls = !Settings.IsSet(parsed, _noRefunds),
+            Chains = ChainsFile.Read(Settings.Resolve(parsed, _chains, "CHAINS", "").Text is { Length: > 0 } file ? file : null, data),
             Stripe = _stripe.Read(parsed),
         };
-        return (options, PortOf(Settings.Given(parsed, _apiPort, "API_PORT", $"{PeerOptions.DefaultApiPort}")));
+        return (options, ParsePort(Settings.Resolve(parsed, _apiPort, "API_PORT", $"{PeerOptions.DefaultApiPort}")));
     }
 
     /// <summary>Reads the peer's log settings.</summary>
@@ -161,44 +161,44 @@ internal sealed class StartOptions
 
     /// <summary>Parses a local HOST:PORT endpoint, or returns null if the setting is empty.</summary>
     /// <exception cref="CommandException">The value is not a valid endpoint.</exception>
-    public static ClusterEndpoint? EndpointOf((string Text, string Source) given) =>
-        given.Text.Length == 0 ? null
-        : given.Text.LastIndexOf(':') is > 0 and var colon
-        && Uri.CheckHostName(given.Text[..colon]) is UriHostNameType.Dns or UriHostNameType.IPv4
-        && ushort.TryParse(given.Text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-            ? new ClusterEndpoint(given.Text[..colon], port)
-        : throw CommandException.Usage($"{given.Source}: invalid address '{given.Text}'. Specify HOST:PORT, such as 10.0.0.7:7423.");
+    public static ClusterEndpoint? ParseEndpoint((string Text, string Source) setting) =>
+        setting.Text.Length == 0 ? null
+        : setting.Text.LastIndexOf(':') is > 0 and var colon
+        && Uri.CheckHostName(setting.Text[..colon]) is UriHostNameType.Dns or UriHostNameType.IPv4
+        && ushort.TryParse(setting.Text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            ? new ClusterEndpoint(setting.Text[..colon], port)
+        : throw CommandException.Usage($"{setting.Source}: invalid address '{setting.Text}'. Specify HOST:PORT, such as 10.0.0.7:7423.");
 
-    private static int PortOf((string Text, string Source) given) =>
-        int.TryParse(given.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port <= IPEndPoint.MaxPort
+    private static int ParsePort((string Text, string Source) setting) =>
+        int.TryParse(setting.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port <= IPEndPoint.MaxPort
             ? port
-            : throw CommandException.Usage($"{given.Source}: invalid port '{given.Text}'. Specify an integer from 0 to {IPEndPoint.MaxPort}.");
+            : throw CommandException.Usage($"{setting.Source}: invalid port '{setting.Text}'. Specify an integer from 0 to {IPEndPoint.MaxPort}.");
 
-    private static PeerProfile ProfileOf((string Text, string Source) given) =>
-        given.Text.ToLowerInvariant() switch
+    private static PeerProfile ParseProfile((string Text, string Source) setting) =>
+        setting.Text.ToLowerInvariant() switch
         {
             "full" => PeerProfile.Full,
             "light" => PeerProfile.Light,
             "relay" => PeerProfile.Relay,
-            _ => throw CommandException.Usage($"{given.Source}: invalid profile '{given.Text}'. Specify full, light or relay."),
+            _ => throw CommandException.Usage($"{setting.Source}: invalid profile '{setting.Text}'. Specify full, light or relay."),
         };
 
-    private static ulong CreditOf((string Text, string Source) given) =>
-        Amount.TryParse(given.Text, Currency.Usdc, out var max, out var error) ? max.MicroUnits : throw CommandException.Usage($"{given.Source}: {error}");
+    private static ulong ParseMaxCredit((string Text, string Source) setting) =>
+        Amount.TryParse(setting.Text, Currency.Usdc, out var max, out var error) ? max.MicroUnits : throw CommandException.Usage($"{setting.Source}: {error}");
 
-    private static List<Multiaddr> Addresses((string Text, string Source) given) =>
+    private static List<Multiaddr> ParseAddresses((string Text, string Source) setting) =>
         [
-            .. given
+            .. setting
                 .Text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
                 .Select(t =>
                     Multiaddr.TryParse(t, out var address)
                         ? address
-                        : throw CommandException.Usage($"{given.Source}: invalid multiaddr '{t}'. Specify an address such as /ip4/127.0.0.1/tcp/7421.")
+                        : throw CommandException.Usage($"{setting.Source}: invalid multiaddr '{t}'. Specify an address such as /ip4/127.0.0.1/tcp/7421.")
                 ),
         ];
 
-    private static List<Multiaddr> WithPeers((string Text, string Source) given) =>
-        Addresses(given) is var addresses && addresses.Find(a => a.PeerId is null) is { } nameless
-            ? throw CommandException.Usage($"{given.Source}: '{nameless}' has no peer ID. Append /p2p/PEER_ID to the address.")
+    private static List<Multiaddr> ParseAddressesWithPeerIds((string Text, string Source) setting) =>
+        ParseAddresses(setting) is var addresses && addresses.Find(a => a.PeerId is null) is { } withoutPeerId
+            ? throw CommandException.Usage($"{setting.Source}: '{withoutPeerId}' has no peer ID. Append /p2p/PEER_ID to the address.")
             : addresses;
 }

@@ -8,7 +8,7 @@ namespace Hyperspace.Host.Cli.Options;
 /// <summary>The <c>start</c> options that configure the Stripe account and card for paying servers that accept cards.</summary>
 internal sealed class StripeOption
 {
-    private const int MaxId = 512;
+    private const int MaxIdLength = 512;
 
     /// <summary>The <c>--stripe-key</c> option, which specifies the secret key.</summary>
     public Option<string?> Key { get; } =
@@ -38,21 +38,21 @@ internal sealed class StripeOption
     /// <exception cref="CommandException">A value is invalid. The error message never includes the key.</exception>
     public StripeOptions? Read(ParseResult parsed)
     {
-        var (key, keySource) = Settings.Given(parsed, Key, "STRIPE_KEY", "");
-        var (method, methodSource) = Settings.Given(parsed, PaymentMethod, "STRIPE_PAYMENT_METHOD", "");
-        var (address, addressSource) = Settings.Given(parsed, Url, "STRIPE_URL", StripeOptions.DefaultUrl);
+        var (key, keySource) = Settings.Resolve(parsed, Key, "STRIPE_KEY", "");
+        var (method, methodSource) = Settings.Resolve(parsed, PaymentMethod, "STRIPE_PAYMENT_METHOD", "");
+        var (address, addressSource) = Settings.Resolve(parsed, Url, "STRIPE_URL", StripeOptions.DefaultUrl);
         if (key.Length == 0 && method.Length == 0)
         {
             return null;
         }
 
-        if (!IsId(key, "sk_", "rk_"))
+        if (!IsStripeId(key, "sk_", "rk_"))
         {
             throw CommandException.Usage($"{(key.Length > 0 ? keySource : Key.Name)}: missing or invalid Stripe key. "
                 + $"Specify a secret key (sk_live_…) or a restricted key (rk_live_…).");
         }
 
-        if (!IsId(method, "pm_"))
+        if (!IsStripeId(method, "pm_"))
         {
             throw CommandException.Usage($"{(method.Length > 0 ? methodSource : PaymentMethod.Name)}: missing or invalid payment method. "
                 + $"Specify the ID (pm_…) of a card in your Stripe account.");
@@ -68,8 +68,8 @@ internal sealed class StripeOption
                 + $"sent to this URL.");
     }
 
-    private static bool IsId(string text, params string[] prefixes) =>
-        text.Length <= MaxId
+    private static bool IsStripeId(string text, params string[] prefixes) =>
+        text.Length <= MaxIdLength
         && text.All(c => char.IsAsciiLetterOrDigit(c) || c == '_')
         && prefixes.Any(prefix => text.Length > prefix.Length && text.StartsWith(prefix, StringComparison.Ordinal));
 }

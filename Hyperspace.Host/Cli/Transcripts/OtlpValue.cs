@@ -7,26 +7,26 @@ namespace Hyperspace.Host.Cli.Transcripts;
 /// <summary>Converts an OTLP JSON <c>AnyValue</c>, such as <c>{"kvlistValue":{"values":[{"key":…,"value":…}]}}</c>, to plain JSON.</summary>
 internal static class OtlpValue
 {
-    public static JsonElement Plain(JsonElement value) =>
-        value.Member("stringValue")
-        ?? value.Member("boolValue")
-        ?? value.Member("intValue")
-        ?? value.Member("doubleValue")
-        ?? JsonSerializer.SerializeToElement(Node(value));
+    public static JsonElement ToPlainJson(JsonElement value) =>
+        value.FindMember("stringValue")
+        ?? value.FindMember("boolValue")
+        ?? value.FindMember("intValue")
+        ?? value.FindMember("doubleValue")
+        ?? JsonSerializer.SerializeToElement(ToNode(value));
 
-    private static JsonNode? Node(JsonElement value)
+    private static JsonNode? ToNode(JsonElement value)
     {
-        if (value.Member("arrayValue") is { } array)
+        if (value.FindMember("arrayValue") is { } array)
         {
-            return new JsonArray([.. array.Member("values").Items().Select(Node)]);
+            return new JsonArray([.. array.FindMember("values").EnumerateItems().Select(ToNode)]);
         }
 
-        if (value.Member("kvlistValue") is { } map)
+        if (value.FindMember("kvlistValue") is { } map)
         {
             var node = new JsonObject();
-            foreach (var member in map.Member("values").Items())
+            foreach (var member in map.FindMember("values").EnumerateItems())
             {
-                node[member.Text("key") ?? ""] = Node(member.Member("value") ?? default);
+                node[member.FindString("key") ?? ""] = ToNode(member.FindMember("value") ?? default);
             }
 
             return node;

@@ -12,35 +12,35 @@ namespace Hyperspace.Host.Cli.Transcripts;
 /// </summary>
 internal sealed partial class RunCollector
 {
-    private static readonly TimeSpan LongestCall = TimeSpan.FromDays(1);
+    private static readonly TimeSpan MaxCallDuration = TimeSpan.FromDays(1);
 
-    private readonly List<PastRun> _runs = [];
-    private readonly HashSet<string> _places = new(StringComparer.Ordinal);
-    private Current? _current;
+    private readonly List<TranscriptRun> _runs = [];
+    private readonly HashSet<string> _locations = new(StringComparer.Ordinal);
+    private OpenRun? _current;
 
     /// <summary>Records a folder or repository that the agent works in from this point on.</summary>
-    public void Place(string? place)
+    public void AddLocation(string? location)
     {
-        if (!string.IsNullOrWhiteSpace(place))
+        if (!string.IsNullOrWhiteSpace(location))
         {
-            _places.Add(place);
+            _locations.Add(location);
         }
     }
 
     /// <summary>Records a user request, which ends the current run and starts a new run.</summary>
-    public void Request(string text, DateTimeOffset? at)
+    public void AddRequest(string text, DateTimeOffset? at)
     {
         if (_current is { Ending: null } before)
         {
-            before.Ending = Objection().IsMatch(text) ? PastEnding.Corrected : PastEnding.Answered;
+            before.Ending = CorrectionPattern().IsMatch(text) ? TranscriptRunOutcome.Corrected : TranscriptRunOutcome.Answered;
         }
 
         Close();
-        _current = new Current(text, at ?? DateTimeOffset.MinValue);
+        _current = new OpenRun(text, at ?? DateTimeOffset.MinValue);
     }
 
     /// <summary>Records a tool call by the agent.</summary>
-    public void Call(string id, string name, JsonElement input, DateTimeOffset? at)
+    public void AddToolCall(string id, string name, JsonElement input, DateTimeOffset? at)
     {
         if (_current is { } run && name.Length > 0)
         {
@@ -50,26 +50,26 @@ internal sealed partial class RunCollector
     }
 
     /// <summary>Records the result of a tool call.</summary>
-    public void Result(string id, string output, bool ok, DateTimeOffset? at)
+    public void AddToolResult(string id, string output, bool ok, DateTimeOffset? at)
     {
         if (_current?.Calls.FindLast(call => call.Id == id && call.Output is null) is { } call)
         {
             (call.Output, call.Ok) = (output, ok);
-            call.Duration = at - call.At is { } took && took > TimeSpan.Zero ? (took < LongestCall ? took : LongestCall) : TimeSpan.Zero;
+            call.Duration = at - call.At is { } elapsed && elapsed > TimeSpan.Zero ? (elapsed < MaxCallDuration ? elapsed : MaxCallDuration) : TimeSpan.Zero;
         }
     }
 
     /// <summary>Records a text reply from the agent.</summary>
-    public void Answer(string text)
+    public void AddReply(string text)
     {
         if (_current is { } run && text.Length > 0)
         {
-            (run.Answer, run.IsAnswered) = (text, true);
+            (run.AddReply, run.IsAnswered) = (text, true);
         }
     }
 
     /// <summary>Sets the outcome of the current run, for example when it is interrupted before the agent replies.</summary>
-    public void End(PastEnding ending)
+    public void End(TranscriptRunOutcome ending)
     {
         if (_current is { } run)
         {
@@ -78,11 +78,11 @@ internal sealed partial class RunCollector
     }
 
     /// <summary>Closes the last run and returns all runs. Call this method at the end of the transcript.</summary>
-    public IReadOnlyList<PastRun> Finish()
+    public IReadOnlyList<TranscriptRun> Finish()
     {
         if (_current is { Ending: null, IsAnswered: true } last)
         {
-            last.Ending = PastEnding.Answered;
+            last.Ending = TranscriptRunOutcome.Answered;
         }
 
         Close();
@@ -93,15 +93,15 @@ internal sealed partial class RunCollector
     {
         if (_current is { Ending: { } ending, Calls.Count: > 0 } run)
         {
-            var calls = run.Calls.Select(call => new PastCall(call.Name, call.Input, call.Output, call.Ok, call.Duration));
-            _runs.Add(new PastRun(IdOf(run), run.At, run.Request, run.Answer, [.. calls], ending, [.. _places]));
+            var calls = run.Calls.Select(call => new TranscriptToolCall(call.Name, call.Input, call.Output, call.Ok, call.Duration));
+            _runs.Add(new TranscriptRun(ComputeRunId(run), run.At, run.AddRequest, run.AddReply, [.. calls], ending, [.. _locations]));
         }
 
         _current = null;
     }
 
-    private static string IdOf(Current run) =>
-        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(run.At.ToString("O", CultureInfo.InvariantCulture) + run.Request)))[..32];
+    private static string ComputeRunId(OpenRun run) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(run.At.ToString("O", CultureInfo.InvariantCulture) + run.AddRequest)))[..32];
 
     [GeneratedRegex(
         @"^\W*(?:no(?:pe)?(?:\s*[,.!:;-]|\s*$|\s+(?:that|this|it|you|use|don'?t|not|i)\b)|wrong\b"
@@ -111,16 +111,16 @@ internal sealed partial class RunCollector
             + @"|still\s+(?:not|fails|broken|wrong)\b|you\s+(?:broke|forgot|missed)\b)",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
     )]
-    private static partial Regex Objection();
+    private static partial Regex CorrectionPattern();
 
-    private sealed class Current(string request, DateTimeOffset at)
+    private sealed class OpenRun(string request, DateTimeOffset at)
     {
-        public string Request { get; } = request;
+        public string AddRequest { get; } = request;
         public DateTimeOffset At { get; } = at;
         public List<OpenCall> Calls { get; } = [];
-        public string? Answer { get; set; }
+        public string? AddReply { get; set; }
         public bool IsAnswered { get; set; }
-        public PastEnding? Ending { get; set; }
+        public TranscriptRunOutcome? Ending { get; set; }
     }
 
     private sealed class OpenCall(string id, string name, JsonElement input, DateTimeOffset? at)

@@ -11,7 +11,7 @@ internal static class RunLessons
     private const int MaxErrorLength = 120;
 
     /// <summary>Returns the lessons found in the steps of a run that has already been redacted.</summary>
-    public static IReadOnlyList<string> Of(IReadOnlyList<JsonNode> steps)
+    public static IReadOnlyList<string> Extract(IReadOnlyList<JsonNode> steps)
     {
         var lessons = new List<string>();
         for (var i = 0; i + 2 < steps.Count; i++)
@@ -21,14 +21,14 @@ internal static class RunLessons
                 !IsOk(failed)
                 && IsOk(between)
                 && IsOk(worked)
-                && Name(failed) == Name(worked)
-                && Name(between) != Name(failed)
+                && GetName(failed) == GetName(worked)
+                && GetName(between) != GetName(failed)
                 && JsonNode.DeepEquals(failed["input"], worked["input"])
-                && !RecordedForm.IsShell(Name(failed))
-                && ErrorOf(failed) is { Length: > 0 } error
+                && !TranscriptRunConverter.IsShell(GetName(failed))
+                && GetErrorSummary(failed) is { Length: > 0 } error
             )
             {
-                lessons.Add($"When {Name(failed)} fails with \"{error}\", call {Name(between)} first.");
+                lessons.Add($"When {GetName(failed)} fails with \"{error}\", call {GetName(between)} first.");
             }
         }
 
@@ -37,9 +37,9 @@ internal static class RunLessons
 
     private static bool IsOk(JsonNode step) => step["ok"]!.GetValue<bool>();
 
-    private static string Name(JsonNode step) => step["name"]!.GetValue<string>();
+    private static string GetName(JsonNode step) => step["name"]!.GetValue<string>();
 
-    private static string ErrorOf(JsonNode step)
+    private static string GetErrorSummary(JsonNode step)
     {
         var line = ((string?)step["error"] ?? "").Split('\n')[0].Trim();
         return line.Length <= MaxErrorLength ? line : line[..MaxErrorLength].TrimEnd() + "…";

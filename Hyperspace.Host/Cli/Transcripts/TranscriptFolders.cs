@@ -8,7 +8,7 @@ internal static class TranscriptFolders
     /// <summary>The maximum number of bytes read from a transcript. Only the end of a larger file is read.</summary>
     private const int MaxFileBytes = 64 * 1024 * 1024;
 
-    private static readonly EnumerationOptions Below = new() { RecurseSubdirectories = true, IgnoreInaccessible = true };
+    private static readonly EnumerationOptions RecursiveSearch = new() { RecurseSubdirectories = true, IgnoreInaccessible = true };
 
     /// <summary>
     /// Returns transcript files, most recently modified first. Searches the given path, or else the Claude Code and Codex folders in the home directory.
@@ -18,12 +18,12 @@ internal static class TranscriptFolders
     {
         var files =
             from is null
-                ? Files(Path.Combine(home, ".claude", "projects"), "*.jsonl")
+                ? FindFiles(Path.Combine(home, ".claude", "projects"), "*.jsonl")
                     // Skip subagent transcripts, which are in deeper folders.
                     .Where(file => file.Directory!.Parent!.FullName == Path.Combine(home, ".claude", "projects"))
-                    .Concat(Files(Path.Combine(home, ".codex", "sessions"), "rollout-*.jsonl"))
+                    .Concat(FindFiles(Path.Combine(home, ".codex", "sessions"), "rollout-*.jsonl"))
             : File.Exists(from) ? [new FileInfo(from)]
-            : Directory.Exists(from) ? Files(from, "*.json").Concat(Files(from, "*.jsonl"))
+            : Directory.Exists(from) ? FindFiles(from, "*.json").Concat(FindFiles(from, "*.jsonl"))
             : throw CommandException.Usage($"--from: file or folder not found: {from}");
         return files.OrderByDescending(file => file.LastWriteTimeUtc);
     }
@@ -37,6 +37,6 @@ internal static class TranscriptFolders
         return bytes.AsMemory(0, await stream.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken));
     }
 
-    private static IEnumerable<FileInfo> Files(string folder, string pattern) =>
-        Directory.Exists(folder) ? new DirectoryInfo(folder).EnumerateFiles(pattern, Below) : [];
+    private static IEnumerable<FileInfo> FindFiles(string folder, string pattern) =>
+        Directory.Exists(folder) ? new DirectoryInfo(folder).EnumerateFiles(pattern, RecursiveSearch) : [];
 }

@@ -18,7 +18,7 @@ internal static class TranscriptReader
     /// <summary>Parses a transcript file's content into runs.</summary>
     public static Transcript Read(ReadOnlyMemory<byte> file)
     {
-        var (runs, traces, skipped) = (new RunCollector(), new TraceSpans(), 0);
+        var (runs, traces, skipped) = (new RunCollector(), new OtlpTraceParser(), 0);
 
         for (var rest = file; !rest.IsEmpty; )
         {
@@ -35,39 +35,39 @@ internal static class TranscriptReader
             {
                 skipped++;
             }
-            else if (json.Member("payload") is { } payload)
+            else if (json.FindMember("payload") is { } payload)
             {
-                CodexLines.Read(json, payload, runs);
+                CodexTranscriptParser.Read(json, payload, runs);
             }
             else if (!ReadTraces(json, traces))
             {
-                ClaudeCodeLines.Read(json, runs);
+                ClaudeCodeTranscriptParser.Read(json, runs);
             }
         }
 
-        Transcript transcript = new([.. runs.Finish(), .. traces.Runs()], skipped);
+        Transcript transcript = new([.. runs.Finish(), .. traces.GetRuns()], skipped);
 
         // A trace export can also be a single document that spans many lines.
         return transcript is { Runs.Count: 0, SkippedLines: > 0 } && Parse(file) is { } whole && ReadTraces(whole, traces)
-            ? new Transcript([.. traces.Runs()], 0)
+            ? new Transcript([.. traces.GetRuns()], 0)
             : transcript;
     }
 
     /// <summary>Parses a string that contains a JSON object or array. Returns any other text as a JSON string.</summary>
-    public static JsonElement Parsed(string? text) =>
+    public static JsonElement ParseOrString(string? text) =>
         text is { Length: > 0 and <= MaxLineBytes } && text.TrimStart() is ['{' or '[', ..] && Parse(System.Text.Encoding.UTF8.GetBytes(text)) is { } json
             ? json
             : JsonSerializer.SerializeToElement(text ?? "");
 
-    private static bool ReadTraces(JsonElement json, TraceSpans traces)
+    private static bool ReadTraces(JsonElement json, OtlpTraceParser traces)
     {
         if (json.ValueKind == JsonValueKind.Array)
         {
             return json.EnumerateArray().Count(item => ReadTraces(item, traces)) > 0;
         }
 
-        traces.Read(json.Member("resourceSpans"));
-        return json.Member("resourceSpans") is not null;
+        traces.Read(json.FindMember("resourceSpans"));
+        return json.FindMember("resourceSpans") is not null;
     }
 
     private static JsonElement? Parse(ReadOnlyMemory<byte> utf8)

@@ -37,7 +37,7 @@ internal static class LogAreas
     ];
 
     /// <summary>Returns the log area for a logger category, which is a type name or a namespace.</summary>
-    public static string Of(string category)
+    public static string FromCategory(string category)
     {
         foreach (var (prefix, area) in Table)
         {

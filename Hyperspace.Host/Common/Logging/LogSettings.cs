@@ -18,11 +18,11 @@ internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
     /// Returns the settings for a peer that is not run by the <c>start</c> command. The level is Warning unless the environment sets another level.
     /// </summary>
     public static LogSettings FromEnvironment() =>
-        new(Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } level ? LevelOf((level, Variable)) : LogLevel.Warning);
+        new(Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } level ? ParseLevel((level, Variable)) : LogLevel.Warning);
 
     /// <summary>Parses the name of a log level.</summary>
     /// <exception cref="CommandException">The name is not a log level.</exception>
-    public static LogLevel LevelOf((string Text, string Source) given) =>
+    public static LogLevel ParseLevel((string Text, string Source) given) =>
         Enum.TryParse<LogLevel>(given.Text, ignoreCase: true, out var level) && Enum.IsDefined(level)
             ? level
             : throw CommandException.Usage($"{given.Source}: invalid log level '{given.Text}'. Use one of: {string.Join(", ", Enum.GetNames<LogLevel>())}.");
@@ -43,13 +43,13 @@ internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
 
         logging.AddConsole(console =>
         {
-            console.FormatterName = LogLines.FormatterName;
+            console.FormatterName = LogLineFormatter.FormatterName;
             console.LogToStandardErrorThreshold = LogLevel.Trace;
 
             // The parent process may not read stderr, and the peer must not block on it.
             console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite;
         });
-        logging.Services.AddSingleton<ConsoleFormatter>(new LogLines(IsJson, TimeProvider.System));
+        logging.Services.AddSingleton<ConsoleFormatter>(new LogLineFormatter(IsJson, TimeProvider.System));
         if (Level > LogLevel.Trace)
         {
             // Libraries log every request and state change. Keep only their warnings and errors.

@@ -16,17 +16,17 @@ internal sealed class MetricsEndpoint(IServiceProvider services) : IDisposable
 
     private readonly Lock _gate = new();
     private MeterProvider? _meters;
-    private RequestDelegate? _answer;
+    private RequestDelegate? _handler;
 
     /// <summary>Handles a scrape request.</summary>
     public Task ServeAsync(HttpContext context)
     {
         lock (_gate)
         {
-            _answer ??= Start();
+            _handler ??= Start();
         }
 
-        return _answer(context);
+        return _handler(context);
     }
 
     public void Dispose() => _meters?.Dispose();
@@ -34,8 +34,8 @@ internal sealed class MetricsEndpoint(IServiceProvider services) : IDisposable
     private RequestDelegate Start()
     {
         _meters = Sdk.CreateMeterProviderBuilder()
-            .ConfigureServices(own => own.AddSingleton(services.GetRequiredService<Actors.Identity.PeerIdentity>()))
-            .ConfigureResource(TelemetryExport.Describe)
+            .ConfigureServices(meterServices => meterServices.AddSingleton(services.GetRequiredService<Actors.Identity.PeerIdentity>()))
+            .ConfigureResource(TelemetryExport.ConfigurePeerResource)
             .AddPeerMeters()
             .AddPrometheusExporter()
             .Build();

@@ -21,8 +21,8 @@ internal sealed record OtlpSettings(Uri Endpoint, bool IsHttp, IReadOnlyList<(st
     /// <param name="warn">Receives a warning for each invalid value. Warnings never include URLs or headers.</param>
     public static OtlpSettings? Read(string signal, Func<string, string?> variable, Action<string> warn)
     {
-        var isHttp = IsByHttp(Given("PROTOCOL"), warn);
-        var (name, text) = Given("ENDPOINT");
+        var isHttp = IsHttpProtocol(GetSetting("PROTOCOL"), warn);
+        var (name, text) = GetSetting("ENDPOINT");
         var address = text.Length > 0 ? text : $"http://localhost:{(isHttp ? 4318 : 4317)}";
         if (!Uri.TryCreate(address, UriKind.Absolute, out var endpoint) || endpoint.Scheme is not ("http" or "https"))
         {
@@ -35,30 +35,30 @@ internal sealed record OtlpSettings(Uri Endpoint, bool IsHttp, IReadOnlyList<(st
             endpoint = new UriBuilder(endpoint) { Path = $"{endpoint.AbsolutePath.TrimEnd('/')}/v1/{signal.ToLowerInvariant()}" }.Uri;
         }
 
-        return new OtlpSettings(endpoint, isHttp, [.. HeadersOf(Given("HEADERS"), warn)], TimeoutOf(Given("TIMEOUT"), warn));
+        return new OtlpSettings(endpoint, isHttp, [.. ParseHeaders(GetSetting("HEADERS"), warn)], ParseTimeout(GetSetting("TIMEOUT"), warn));
 
-        (string Name, string Text) Given(string setting) =>
-            variable($"{Prefix}{signal}_{setting}")?.Trim() is { Length: > 0 } own
-                ? ($"{Prefix}{signal}_{setting}", own)
+        (string Name, string Text) GetSetting(string setting) =>
+            variable($"{Prefix}{signal}_{setting}")?.Trim() is { Length: > 0 } signalValue
+                ? ($"{Prefix}{signal}_{setting}", signalValue)
                 : (Prefix + setting, variable(Prefix + setting)?.Trim() ?? "");
     }
 
-    private static bool IsByHttp((string Name, string Text) given, Action<string> warn)
+    private static bool IsHttpProtocol((string Name, string Text) setting, Action<string> warn)
     {
-        var isHttp = given.Text.StartsWith("http", StringComparison.OrdinalIgnoreCase);
-        var taken = isHttp ? "http/protobuf" : "grpc";
-        if (given.Text.Length > 0 && !given.Text.Equals(taken, StringComparison.OrdinalIgnoreCase))
+        var isHttp = setting.Text.StartsWith("http", StringComparison.OrdinalIgnoreCase);
+        var protocol = isHttp ? "http/protobuf" : "grpc";
+        if (setting.Text.Length > 0 && !setting.Text.Equals(protocol, StringComparison.OrdinalIgnoreCase))
         {
-            warn($"Invalid {given.Name}={given.Text}: expected grpc or http/protobuf. Using {taken}");
+            warn($"Invalid {setting.Name}={setting.Text}: expected grpc or http/protobuf. Using {protocol}");
         }
 
         return isHttp;
     }
 
-    private static IEnumerable<(string Name, string Value)> HeadersOf((string Name, string Text) given, Action<string> warn)
+    private static IEnumerable<(string Name, string Value)> ParseHeaders((string Name, string Text) setting, Action<string> warn)
     {
         using var request = new HttpRequestMessage();
-        foreach (var (index, entry) in given.Text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Index())
+        foreach (var (index, entry) in setting.Text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Index())
         {
             if (
                 entry.Split('=', 2, StringSplitOptions.TrimEntries).Select(part => Uri.UnescapeDataString(part)).ToList() is [var name, var value]
@@ -70,22 +70,22 @@ internal sealed record OtlpSettings(Uri Endpoint, bool IsHttp, IReadOnlyList<(st
             }
             else
             {
-                warn($"Ignoring invalid entry {index + 1} of {given.Name}. Write NAME=VALUE in ASCII, and encode commas in values as %2C");
+                warn($"Ignoring invalid entry {index + 1} of {setting.Name}. Write NAME=VALUE in ASCII, and encode commas in values as %2C");
             }
         }
     }
 
-    private static int TimeoutOf((string Name, string Text) given, Action<string> warn)
+    private static int ParseTimeout((string Name, string Text) setting, Action<string> warn)
     {
-        if (int.TryParse(given.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds))
+        if (int.TryParse(setting.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds))
         {
             // In the specification, 0 means no limit.
             return milliseconds == 0 ? int.MaxValue : milliseconds;
         }
 
-        if (given.Text.Length > 0)
+        if (setting.Text.Length > 0)
         {
-            warn($"Invalid {given.Name}={given.Text}: expected a number of milliseconds. Using {DefaultTimeoutMilliseconds}");
+            warn($"Invalid {setting.Name}={setting.Text}: expected a number of milliseconds. Using {DefaultTimeoutMilliseconds}");
         }
 
         return DefaultTimeoutMilliseconds;

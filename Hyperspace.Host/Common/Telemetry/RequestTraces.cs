@@ -16,28 +16,28 @@ internal static class RequestTraces
     public const string Name = "Hyperspace.Http";
 
     private static readonly ActivitySource Activities = new(Name);
-    private static readonly TraceRate OfStrangers = new(TimeProvider.System);
+    private static readonly TraceRate PublicTraceRate = new(TimeProvider.System);
 
     /// <summary>
     /// Traces requests to the local API, where the caller's sampling decision applies. Health and metrics probes are not traced because they are repetitive.
     /// </summary>
-    public static Task OfAgentsAsync(HttpContext context, RequestDelegate next)
+    public static Task TraceLocalRequestAsync(HttpContext context, RequestDelegate next)
     {
-        var parent = ParentOf(context.Request);
+        var parent = GetParentContext(context.Request);
         var isProbe = context.Request.Path.Value is "/healthz" or "/readyz" or MetricsEndpoint.Path;
         return !isProbe && (parent != default || TraceContext.MayBegin(Activities)) ? ServeTracedAsync(context, next, parent, tags: null) : next(context);
     }
 
     /// <summary>Traces requests to a public port at a limited rate, regardless of how many requests untrusted clients mark as sampled.</summary>
-    public static Task OfStrangersAsync(HttpContext context, RequestDelegate next)
+    public static Task TracePublicRequestAsync(HttpContext context, RequestDelegate next)
     {
-        var parent = ParentOf(context.Request);
-        return (parent != default || Activities.HasListeners()) && OfStrangers.TryTake()
+        var parent = GetParentContext(context.Request);
+        return (parent != default || Activities.HasListeners()) && PublicTraceRate.TryTake()
             ? ServeTracedAsync(context, next, parent, TraceContext.OfStranger)
             : next(context);
     }
 
-    private static ActivityContext ParentOf(HttpRequest request) =>
+    private static ActivityContext GetParentContext(HttpRequest request) =>
         ActivityContext.TryParse(request.Headers.TraceParent, null, isRemote: true, out var parent) ? parent : default;
 
     private static async Task ServeTracedAsync(

@@ -25,15 +25,15 @@ internal static class TelemetryExport
     /// <summary>Registers telemetry export with a host's services.</summary>
     public static void AddTo(IServiceCollection services, TelemetrySettings settings)
     {
-        services.AddSingleton<ExportFailures>();
-        var telemetry = services.AddOpenTelemetry().ConfigureResource(Describe);
+        services.AddSingleton<ExportFailureListener>();
+        var telemetry = services.AddOpenTelemetry().ConfigureResource(ConfigurePeerResource);
         if (settings.Traces is { } spans)
         {
             telemetry.WithTracing(traces =>
             {
                 traces.AddSource(PeerTelemetry.Name, Libp2pTelemetry.Name, RequestTraces.Name, Mcp, "System.Net.Http");
                 traces.AddOtlpExporter(exporter => Configure(exporter, spans));
-                if (!settings.NamesSampler)
+                if (!settings.HasConfiguredSampler)
                 {
                     TraceContext.Rate = new TraceRate(TimeProvider.System);
                     traces.SetSampler(new ParentBasedSampler(new RateLimitingSampler(TraceContext.Rate)));
@@ -60,7 +60,7 @@ internal static class TelemetryExport
             .AddView("http.server.active_requests", MetricStreamConfiguration.Drop);
 
     /// <summary>Sets the resource attributes that identify this peer. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES override them.</summary>
-    public static void Describe(ResourceBuilder resource) =>
+    public static void ConfigurePeerResource(ResourceBuilder resource) =>
         resource
             .Clear()
             .AddService(DefaultServiceName, serviceVersion: ProductVersion.Current, autoGenerateServiceInstanceId: false)

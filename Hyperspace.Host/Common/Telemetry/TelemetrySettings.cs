@@ -13,10 +13,10 @@ internal sealed record TelemetrySettings(OtlpSettings? Traces, OtlpSettings? Met
     private const string None = "none";
 
     /// <summary>Whether any signal is exported.</summary>
-    public bool Any => (Traces ?? Metrics ?? Logs) is not null;
+    public bool IsEnabled => (Traces ?? Metrics ?? Logs) is not null;
 
     /// <summary>Whether OTEL_TRACES_SAMPLER is set.</summary>
-    public bool NamesSampler { get; private init; }
+    public bool HasConfiguredSampler { get; private init; }
 
     /// <summary>Reads the telemetry settings from the environment.</summary>
     /// <param name="variable">Returns an environment variable's value, or null or an empty string if it is not set.</param>
@@ -30,14 +30,14 @@ internal sealed record TelemetrySettings(OtlpSettings? Traces, OtlpSettings? Met
             return new TelemetrySettings(null, null, null);
         }
 
-        var all = Has("OTEL_EXPORTER_OTLP_ENDPOINT");
-        return new TelemetrySettings(Of("TRACES"), Of("METRICS"), Of("LOGS")) { NamesSampler = Has("OTEL_TRACES_SAMPLER") };
+        var hasSharedEndpoint = IsSet("OTEL_EXPORTER_OTLP_ENDPOINT");
+        return new TelemetrySettings(ReadSignal("TRACES"), ReadSignal("METRICS"), ReadSignal("LOGS")) { HasConfiguredSampler = IsSet("OTEL_TRACES_SAMPLER") };
 
-        OtlpSettings? Of(string signal) => Leaves(signal) ? OtlpSettings.Read(signal, variable, warn) : null;
+        OtlpSettings? ReadSignal(string signal) => IsExported(signal) ? OtlpSettings.Read(signal, variable, warn) : null;
 
-        bool Has(string name) => !string.IsNullOrWhiteSpace(variable(name));
+        bool IsSet(string name) => !string.IsNullOrWhiteSpace(variable(name));
 
-        bool Leaves(string signal)
+        bool IsExported(string signal)
         {
             var name = $"OTEL_{signal}_EXPORTER";
             var exporters = variable(name)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
@@ -46,7 +46,7 @@ internal sealed record TelemetrySettings(OtlpSettings? Traces, OtlpSettings? Met
                 warn($"Ignoring {name}={other}: the only supported exporter is otlp");
             }
 
-            return exporters.Length == 0 ? all || Has($"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT") : exporters.Contains(Otlp);
+            return exporters.Length == 0 ? hasSharedEndpoint || IsSet($"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT") : exporters.Contains(Otlp);
         }
     }
 }

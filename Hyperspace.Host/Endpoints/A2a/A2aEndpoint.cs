@@ -23,71 +23,71 @@ namespace Hyperspace.Host.Endpoints.A2a;
 /// </summary>
 internal static class A2aEndpoint
 {
-    private const string Base = "/a2a";
-    private const string Card = "/.well-known/agent-card.json";
+    private const string BasePath = "/a2a";
+    private const string CardPath = "/.well-known/agent-card.json";
     private const string MediaType = "application/a2a+json";
 
     public static IServiceCollection AddA2aEndpoint(this IServiceCollection services) =>
-        services.AddSingleton<TaskWatch>().AddSingleton<Webhooks>().AddSingleton<AgentTasks>().AddSingleton<A2aCalls>();
+        services.AddSingleton<TaskStateWatcher>().AddSingleton<WebhookNotifier>().AddSingleton<A2aTaskService>().AddSingleton<A2aMethodHandler>();
 
     public static void MapA2aEndpoint(this WebApplication app)
     {
         // Resume the webhooks that a restart interrupted.
-        app.Lifetime.ApplicationStarted.Register(() => app.Services.GetRequiredService<Webhooks>());
-        app.MapGet(Card, (HttpContext context, PeerOptions options) => WriteAsync(context, AgentCards.OfPeer(UrlOf(context, null), options.AgentVersion)));
-        app.Map(Base + "/{**path}", ServeAsync);
+        app.Lifetime.ApplicationStarted.Register(() => app.Services.GetRequiredService<WebhookNotifier>());
+        app.MapGet(CardPath, (HttpContext context, PeerOptions options) => WriteAsync(context, AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion)));
+        app.Map(BasePath + "/{**path}", ServeAsync);
     }
 
     /// <summary>Returns whether a request is a GET for an agent card.</summary>
-    public static bool IsCard(HttpRequest request) =>
+    public static bool IsCardRequest(HttpRequest request) =>
         HttpMethods.IsGet(request.Method)
-        && (request.Path == Card || (request.Path.StartsWithSegments(Base) && request.Path.Value!.EndsWith(Card, StringComparison.Ordinal)));
+        && (request.Path == CardPath || (request.Path.StartsWithSegments(BasePath) && request.Path.Value!.EndsWith(CardPath, StringComparison.Ordinal)));
 
-    private static async Task ServeAsync(HttpContext context, A2aCalls calls, PeerActors actors, PeerOptions options, ILogger<A2aCalls> log)
+    private static async Task ServeAsync(HttpContext context, A2aMethodHandler calls, PeerActors actors, PeerOptions options, ILogger<A2aMethodHandler> log)
     {
-        var route = A2aRoute.Of(context.Request.Method, context.Request.Path.Value![Base.Length..]);
+        var route = A2aRoute.Parse(context.Request.Method, context.Request.Path.Value![BasePath.Length..]);
         JsonNode? id = null;
-        var isOlder = false;
+        var isV03 = false;
         try
         {
-            if (IsCard(context.Request))
+            if (IsCardRequest(context.Request))
             {
                 await WriteAsync(
                     context,
                     route.Agent is { } agent
-                        ? AgentCards.OfAgent(await CardOfAsync(actors, agent, context.RequestAborted), UrlOf(context, agent))
-                        : AgentCards.OfPeer(UrlOf(context, null), options.AgentVersion)
+                        ? AgentCards.ForAgent(await GetCardAsync(actors, agent, context.RequestAborted), GetUrl(context, agent))
+                        : AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion)
                 );
                 return;
             }
 
-            CheckVersion(context.Request, route.IsJsonRpc);
-            var parameters = await ReadAsync(context);
+            ValidateVersion(context.Request, route.IsJsonRpc);
+            var parameters = await ReadJsonBodyAsync(context);
             var method = route.Method;
             if (route.IsJsonRpc)
             {
-                id = parameters.Member("id") is { } given ? JsonSerializer.SerializeToNode(given) : null;
-                method = parameters.Text("method") ?? throw new A2aException(A2aError.InvalidParams, "Missing 'method' in the JSON-RPC request. Specify a method such as SendMessage.");
-                parameters = parameters.Member("params") ?? default;
-                if (OlderA2a.Has(method))
+                id = parameters.FindMember("id") is { } given ? JsonSerializer.SerializeToNode(given) : null;
+                method = parameters.FindString("method") ?? throw new A2aException(A2aError.InvalidParams, "Missing 'method' in the JSON-RPC request. Specify a method such as SendMessage.");
+                parameters = parameters.FindMember("params") ?? default;
+                if (A2aV03Adapter.IsV03Method(method))
                 {
-                    isOlder = true;
-                    (method, parameters) = OlderA2a.Read(method, parameters);
+                    isV03 = true;
+                    (method, parameters) = A2aV03Adapter.ConvertRequest(method, parameters);
                 }
             }
             else if (method is null)
             {
                 throw new A2aException(
-                    A2aError.NoMethod,
-                    $"Unknown route: {context.Request.Method} {context.Request.Path}. Use POST {Base}/message:send to send a message."
+                    A2aError.MethodNotFound,
+                    $"Unknown route: {context.Request.Method} {context.Request.Path}. Use POST {BasePath}/message:send to send a message."
                 );
             }
             else
             {
-                parameters = route.Complete(parameters, context.Request.Query);
+                parameters = route.MergeParameters(parameters, context.Request.Query);
             }
 
-            if (A2aCalls.Streams(method))
+            if (A2aMethodHandler.IsStreaming(method))
             {
                 await StreamAsync(context, calls.StreamAsync(method, parameters, route.Agent, context.RequestAborted), Wrap);
                 return;
@@ -105,21 +105,21 @@ internal static class A2aEndpoint
         }
         catch (Exception e) when (!context.Response.HasStarted)
         {
-            var refused = e as A2aException ?? new A2aException(A2aError.Internal, "Internal error. See the peer's log for details.");
+            var error = e as A2aException ?? new A2aException(A2aError.Internal, "Internal error. See the peer's log for details.");
             if (e is not A2aException)
             {
                 Log.Failed(log, e);
             }
 
-            context.Response.StatusCode = route.IsJsonRpc ? (int)HttpStatusCode.OK : (int)refused.Error.Status;
+            context.Response.StatusCode = route.IsJsonRpc ? (int)HttpStatusCode.OK : (int)error.Error.Status;
             await WriteAsync(
                 context,
-                route.IsJsonRpc ? Reply("error", refused.ToJsonRpc()) : refused.ToStatus(),
+                route.IsJsonRpc ? Reply("error", error.ToJsonRpc()) : error.ToStatus(),
                 route.IsJsonRpc ? "application/json" : MediaType
             );
         }
 
-        JsonObject Wrap(JsonObject result) => route.IsJsonRpc ? Reply("result", isOlder ? OlderA2a.Write(result) : result) : result;
+        JsonObject Wrap(JsonObject result) => route.IsJsonRpc ? Reply("result", isV03 ? A2aV03Adapter.ConvertResponse(result) : result) : result;
 
         JsonObject Reply(string name, JsonNode? value) =>
             new()
@@ -135,7 +135,7 @@ internal static class A2aEndpoint
     /// </summary>
     private static async Task StreamAsync(HttpContext context, IAsyncEnumerable<JsonObject> events, Func<JsonObject, JsonObject> wrap)
     {
-        await foreach (var news in events)
+        await foreach (var update in events)
         {
             if (!context.Response.HasStarted)
             {
@@ -143,12 +143,12 @@ internal static class A2aEndpoint
                 context.Response.Headers.CacheControl = "no-cache";
             }
 
-            await context.Response.WriteAsync($"data: {wrap(news).ToJsonString(JsonText.Plain)}\n\n", context.RequestAborted);
+            await context.Response.WriteAsync($"data: {wrap(update).ToJsonString(JsonText.Plain)}\n\n", context.RequestAborted);
             await context.Response.Body.FlushAsync(context.RequestAborted);
         }
     }
 
-    private static async Task<JsonObject> CardOfAsync(PeerActors actors, ToolId agent, CancellationToken cancellationToken)
+    private static async Task<JsonObject> GetCardAsync(PeerActors actors, ToolId agent, CancellationToken cancellationToken)
     {
         try
         {
@@ -162,7 +162,7 @@ internal static class A2aEndpoint
     }
 
     // The specification treats a missing version as 0.3, but a client that uses 1.0 method names means 1.0.
-    private static void CheckVersion(HttpRequest request, bool isJsonRpc)
+    private static void ValidateVersion(HttpRequest request, bool isJsonRpc)
     {
         var version = request.Headers["A2A-Version"].ToString() is { Length: > 0 } header ? header : request.Query["A2A-Version"].ToString();
         if (
@@ -178,14 +178,14 @@ internal static class A2aEndpoint
 
     /// <summary>Parses the request body as JSON. Returns an undefined element if the body is empty.</summary>
     /// <exception cref="A2aException">The body is not valid JSON, is too large, or timed out.</exception>
-    public static async Task<JsonElement> ReadAsync(HttpContext context)
+    public static async Task<JsonElement> ReadJsonBodyAsync(HttpContext context)
     {
-        var (body, refused) = await RequestBody.ReadAsync(context.Request, ApiLimits.RequestBytes, context.RequestAborted);
+        var (body, error) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
         if (body is null)
         {
             throw new A2aException(
                 A2aError.InvalidParams,
-                $"The request body exceeds {ApiLimits.RequestBytes} bytes or timed out (HTTP {(int)refused})."
+                $"The request body exceeds {ApiLimits.MaxRequestBytes} bytes or timed out (HTTP {(int)error})."
             );
         }
 
@@ -201,12 +201,12 @@ internal static class A2aEndpoint
         }
         catch (JsonException e)
         {
-            throw new A2aException(A2aError.Unreadable, $"The request body is not valid JSON: {e.Message}");
+            throw new A2aException(A2aError.ParseError, $"The request body is not valid JSON: {e.Message}");
         }
     }
 
-    private static string UrlOf(HttpContext context, ToolId? agent) =>
-        $"{context.Request.Scheme}://{context.Request.Host}{Base}{(agent is { } id ? $"/{id}" : "")}";
+    private static string GetUrl(HttpContext context, ToolId? agent) =>
+        $"{context.Request.Scheme}://{context.Request.Host}{BasePath}{(agent is { } id ? $"/{id}" : "")}";
 
     private static Task WriteAsync(HttpContext context, JsonObject json, string type = "application/json")
     {

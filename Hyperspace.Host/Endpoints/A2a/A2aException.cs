@@ -22,8 +22,8 @@ internal sealed record A2aError(int Code, HttpStatusCode Status, string Name, st
     public static readonly A2aError UnsupportedOperation = new(-32004, HttpStatusCode.BadRequest, "FAILED_PRECONDITION", "UNSUPPORTED_OPERATION");
     public static readonly A2aError ContentTypeNotSupported = new(-32005, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "CONTENT_TYPE_NOT_SUPPORTED");
     public static readonly A2aError VersionNotSupported = new(-32009, HttpStatusCode.BadRequest, "FAILED_PRECONDITION", "VERSION_NOT_SUPPORTED");
-    public static readonly A2aError Unreadable = new(-32700, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "PARSE_ERROR");
-    public static readonly A2aError NoMethod = new(-32601, HttpStatusCode.NotFound, "UNIMPLEMENTED", "METHOD_NOT_FOUND");
+    public static readonly A2aError ParseError = new(-32700, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "PARSE_ERROR");
+    public static readonly A2aError MethodNotFound = new(-32601, HttpStatusCode.NotFound, "UNIMPLEMENTED", "METHOD_NOT_FOUND");
     public static readonly A2aError InvalidParams = new(-32602, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "INVALID_PARAMS");
     public static readonly A2aError Internal = new(-32603, HttpStatusCode.InternalServerError, "INTERNAL", "INTERNAL_ERROR");
 }
@@ -37,7 +37,7 @@ internal sealed class A2aException(A2aError error, string message) : Exception(m
     public A2aError Error => error;
 
     /// <summary>Converts a peer refusal to the corresponding A2A error.</summary>
-    public static A2aException Of(Refusal refusal) =>
+    public static A2aException FromRefusal(Refusal refusal) =>
         new(
             refusal.Code switch
             {
@@ -54,7 +54,7 @@ internal sealed class A2aException(A2aError error, string message) : Exception(m
         {
             ["code"] = error.Code,
             ["message"] = Message,
-            ["data"] = Details(),
+            ["data"] = CreateDetails(),
         };
 
     /// <summary>Returns the body of the HTTP+JSON error response.</summary>
@@ -66,11 +66,11 @@ internal sealed class A2aException(A2aError error, string message) : Exception(m
                 ["code"] = (int)error.Status,
                 ["status"] = error.Name,
                 ["message"] = Message,
-                ["details"] = Details(),
+                ["details"] = CreateDetails(),
             },
         };
 
-    private JsonArray Details() =>
+    private JsonArray CreateDetails() =>
         [
             new JsonObject
             {

@@ -10,26 +10,26 @@ namespace Hyperspace.Host.Endpoints.A2a;
 /// <param name="Agent">The target agent, or null to use the best-matching agent.</param>
 /// <param name="Method">The JSON-RPC method name, or null if the request body specifies the method or the path is unknown.</param>
 /// <param name="IsJsonRpc">Whether the request is a JSON-RPC call, whose body specifies the method.</param>
-/// <param name="Named">The parameters contained in the path.</param>
-internal sealed record A2aRoute(ToolId? Agent, string? Method, bool IsJsonRpc, IReadOnlyList<(string Name, string Value)> Named)
+/// <param name="PathParameters">The parameters contained in the path.</param>
+internal sealed record A2aRoute(ToolId? Agent, string? Method, bool IsJsonRpc, IReadOnlyList<(string Name, string Value)> PathParameters)
 {
     /// <summary>Parses an A2A request path.</summary>
-    /// <param name="verb">The HTTP method.</param>
+    /// <param name="httpMethod">The HTTP method.</param>
     /// <param name="path">The part of the path after <c>/a2a</c>.</param>
-    public static A2aRoute Of(string verb, string path)
+    public static A2aRoute Parse(string httpMethod, string path)
     {
         var parts = path.Split('/', StringSplitOptions.RemoveEmptyEntries);
         ToolId? agent = parts.Length >= 2 && PeerId.TryParse(parts[0], out _) ? new ToolId($"{parts[0]}/{parts[1]}") : null;
         var rest = agent is null ? parts : parts[2..];
         if (rest.Length == 0)
         {
-            return new A2aRoute(agent, null, HttpMethods.IsPost(verb), []);
+            return new A2aRoute(agent, null, HttpMethods.IsPost(httpMethod), []);
         }
 
         // A task id can have an action suffix, such as ":cancel".
         var (task, action) =
             rest is ["tasks", var second, ..] && second.Split(':', 2) is var split ? (split[0], split.Length > 1 ? split[1] : null) : ("", null);
-        (string? Method, (string, string)[] Named) found = (verb.ToUpperInvariant(), rest, action) switch
+        (string? Method, (string, string)[] Named) found = (httpMethod.ToUpperInvariant(), rest, action) switch
         {
             ("POST", ["message:send"], _) => ("SendMessage", []),
             ("POST", ["message:stream"], _) => ("SendStreamingMessage", []),
@@ -48,10 +48,10 @@ internal sealed record A2aRoute(ToolId? Agent, string? Method, bool IsJsonRpc, I
     }
 
     /// <summary>Merges the query and path parameters into the request body.</summary>
-    public JsonElement Complete(JsonElement body, IQueryCollection query)
+    public JsonElement MergeParameters(JsonElement body, IQueryCollection query)
     {
         var json = body.ValueKind == JsonValueKind.Object ? JsonObject.Create(body)! : [];
-        foreach (var (name, value) in query.Select(q => (q.Key, q.Value.ToString())).Concat(Named))
+        foreach (var (name, value) in query.Select(q => (q.Key, q.Value.ToString())).Concat(PathParameters))
         {
             json[name] = value;
         }

@@ -6,7 +6,7 @@ namespace Hyperspace.Host.Endpoints.A2a;
 internal static class AgentCards
 {
     // Fields that are valid only for the agent's own server: connection details and signatures.
-    private static readonly string[] Replaced =
+    private static readonly string[] ServerSpecificFields =
     [
         "supportedInterfaces",
         "url",
@@ -23,8 +23,8 @@ internal static class AgentCards
     /// <summary>Builds the peer's own agent card. Tasks sent to this agent are routed to the best-matching agent in the network.</summary>
     /// <param name="url">The URL that accepts messages.</param>
     /// <param name="version">The program's version.</param>
-    public static JsonObject OfPeer(string url, string version) =>
-        Complete(
+    public static JsonObject ForPeer(string url, string version) =>
+        AddServerFields(
             new JsonObject
             {
                 ["name"] = "Hyperspace",
@@ -48,9 +48,9 @@ internal static class AgentCards
     /// <summary>Rewrites an announced agent's card so that clients reach the agent through this peer.</summary>
     /// <param name="card">The agent's original card.</param>
     /// <param name="url">The URL at which this peer accepts messages for the agent.</param>
-    public static JsonObject OfAgent(JsonObject card, string url)
+    public static JsonObject ForAgent(JsonObject card, string url)
     {
-        foreach (var name in Replaced)
+        foreach (var name in ServerSpecificFields)
         {
             card.Remove(name);
         }
@@ -58,10 +58,10 @@ internal static class AgentCards
         card["description"] ??= "";
         card["version"] ??= "1";
         card["skills"] = new JsonArray([.. (card["skills"] as JsonArray ?? []).OfType<JsonObject>().Select(skill => skill.DeepClone())]);
-        return Complete(card, url);
+        return AddServerFields(card, url);
     }
 
-    private static JsonObject Complete(JsonObject card, string url)
+    private static JsonObject AddServerFields(JsonObject card, string url)
     {
         card["supportedInterfaces"] = new JsonArray([
             .. new[] { "JSONRPC", "HTTP+JSON" }.Select(binding => new JsonObject

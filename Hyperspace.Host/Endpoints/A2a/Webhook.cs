@@ -16,37 +16,37 @@ namespace Hyperspace.Host.Endpoints.A2a;
 /// <param name="IsOlder">Whether notifications use the A2A 0.3 format.</param>
 internal sealed record Webhook(string TaskId, string Id, string Url, string? Token, string? Scheme, string? Credentials, bool IsOlder = false)
 {
-    private const int Longest = 4096;
+    private const int MaxFieldLength = 4096;
 
     /// <summary>Parses and validates a client's webhook configuration.</summary>
     /// <exception cref="A2aException">The URL is not allowed, or a field is invalid.</exception>
-    public static Webhook Read(string taskId, JsonElement given)
+    public static Webhook Parse(string taskId, JsonElement given)
     {
-        var config = given.Member("pushNotificationConfig") ?? given;
-        var (url, authentication) = (config.Text("url"), config.Member("authentication"));
+        var config = given.FindMember("pushNotificationConfig") ?? given;
+        var (url, authentication) = (config.FindString("url"), config.FindMember("authentication"));
         // In A2A 0.3, a webhook's id defaults to the task id.
-        var isOlder = config.IsTrue(OlderWebhooks.Mark);
+        var isV03 = config.IsTrue(A2aV03WebhookAdapter.V03Marker);
         var hook = new Webhook(
             taskId,
-            config.Text("id") is { Length: > 0 } id ? id
-                : isOlder ? taskId
+            config.FindString("id") is { Length: > 0 } id ? id
+                : isV03 ? taskId
                 : Guid.NewGuid().ToString(),
             url ?? "",
-            config.Text("token"),
-            authentication?.Text("scheme"),
-            authentication?.Text("credentials"),
-            isOlder
+            config.FindString("token"),
+            authentication?.FindString("scheme"),
+            authentication?.FindString("credentials"),
+            isV03
         );
-        if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || IsOutOfReach(uri))
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || IsBlockedAddress(uri))
         {
             throw new A2aException(A2aError.InvalidParams, "Invalid webhook 'url': expected an http:// or https:// URL with a public or loopback address.");
         }
 
         return new[] { hook.Id, hook.Url, hook.Token, hook.Scheme, hook.Credentials }.All(text =>
-            text is null || (text.Length <= Longest && !text.Any(char.IsControl))
+            text is null || (text.Length <= MaxFieldLength && !text.Any(char.IsControl))
         )
             ? hook
-            : throw new A2aException(A2aError.InvalidParams, $"Each webhook field must be a single line of at most {Longest} characters.");
+            : throw new A2aException(A2aError.InvalidParams, $"Each webhook field must be a single line of at most {MaxFieldLength} characters.");
     }
 
     /// <summary>Converts the webhook to its A2A JSON representation.</summary>
@@ -72,6 +72,6 @@ internal sealed record Webhook(string TaskId, string Id, string Url, string? Tok
     }
 
     // Host names are resolved and checked when a notification is posted.
-    private static bool IsOutOfReach(Uri url) =>
+    private static bool IsBlockedAddress(Uri url) =>
         !PublicAddresses.IsLoopback(url.Host) && IPAddress.TryParse(url.Host.Trim('[', ']'), out var address) && !PublicAddresses.IsPublic(address);
 }

@@ -23,12 +23,12 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 internal static partial class AgentProtocolEndpoint
 {
     /// <summary>The base path of the Agent Protocol routes.</summary>
-    public const string Base = "/agent-protocol";
+    public const string BasePath = "/agent-protocol";
 
     private const string Json = "application/json";
     private const string EventStream = "text/event-stream";
 
-    private delegate Task<JsonNode?> Answer(ProtocolCall call);
+    private delegate Task<JsonNode?> RouteHandler(ProtocolCall call);
 
     public static IServiceCollection AddAgentProtocol(this IServiceCollection services) =>
         services
@@ -37,134 +37,134 @@ internal static partial class AgentProtocolEndpoint
             .AddSingleton<ProtocolRuns>()
             .AddSingleton<ProtocolAgents>()
             .AddSingleton<ThreadFeed>()
-            .AddSingleton<ThreadCommands>()
-            .AddSingleton<StoreItems>();
+            .AddSingleton<ThreadCommandHandler>()
+            .AddSingleton<ProtocolItemStore>();
 
     public static void MapAgentProtocol(this WebApplication app)
     {
-        var api = app.MapGroup(Base);
+        var api = app.MapGroup(BasePath);
         var options = app.Services.GetRequiredService<PeerOptions>();
-        api.Serve("GET", "/info", _ => Task.FromResult<JsonNode?>(new JsonObject { ["version"] = options.AgentVersion }));
+        api.MapRoute("GET", "/info", _ => Task.FromResult<JsonNode?>(new JsonObject { ["version"] = options.AgentVersion }));
         foreach (var agents in new[] { "/agents", "/assistants" })
         {
-            api.Serve("POST", agents + "/search", call => call.Get<ProtocolAgents>().SearchAsync(call.Body, call.Aborted));
-            api.Serve("GET", agents + "/{agent}", call => call.Get<ProtocolAgents>().GetAsync(call.Named("agent")!, call.Aborted));
-            api.Serve("GET", agents + "/{agent}/schemas", call => call.Get<ProtocolAgents>().GetSchemasAsync(call.Named("agent")!, call.Aborted));
+            api.MapRoute("POST", agents + "/search", call => call.Get<ProtocolAgents>().SearchAsync(call.Body, call.Aborted));
+            api.MapRoute("GET", agents + "/{agent}", call => call.Get<ProtocolAgents>().GetAsync(call.GetPathParameter("agent")!, call.Aborted));
+            api.MapRoute("GET", agents + "/{agent}/schemas", call => call.Get<ProtocolAgents>().GetSchemasAsync(call.GetPathParameter("agent")!, call.Aborted));
         }
 
         MapThreads(api);
         MapRuns(api, "/runs");
         MapRuns(api, "/threads/{thread}/runs");
-        api.Serve("POST", "/runs/search", call => call.Get<ProtocolRuns>().SearchAsync(null, call.Body, call.Aborted));
-        api.Serve("GET", "/threads/{thread}/runs", call => call.Get<ProtocolRuns>().SearchAsync(call.Thread, call.Query, call.Aborted));
+        api.MapRoute("POST", "/runs/search", call => call.Get<ProtocolRuns>().SearchAsync(null, call.Body, call.Aborted));
+        api.MapRoute("GET", "/threads/{thread}/runs", call => call.Get<ProtocolRuns>().SearchAsync(call.ThreadId, call.Query, call.Aborted));
         MapStore(api);
         api.Map("/{**path}", context =>
             WriteErrorAsync(
                 context,
-                ProtocolException.NotFound($"Unknown route: {context.Request.Method} {context.Request.Path}. See docs/agent-protocol.md for the supported routes.")
+                AgentProtocolException.NotFound($"Unknown route: {context.Request.Method} {context.Request.Path}. See docs/agent-protocol.md for the supported routes.")
             )
         );
     }
 
     private static void MapThreads(RouteGroupBuilder api)
     {
-        api.Serve("POST", "/threads", call => call.Get<ProtocolThreads>().CreateAsync(call.Body, call.Aborted));
-        api.Serve("POST", "/threads/search", call => call.Get<ProtocolThreads>().SearchAsync(call.Body, call.Aborted));
-        api.Serve("GET", "/threads/{thread}", call => call.Get<ProtocolThreads>().GetAsync(call.Thread!, call.Aborted));
-        api.Serve("PATCH", "/threads/{thread}", call => call.Get<ProtocolThreads>().PatchAsync(call.Thread!, call.Body, call.Aborted));
-        api.Serve("DELETE", "/threads/{thread}", call => call.Get<ProtocolThreads>().DeleteAsync(call.Thread!, call.Aborted));
-        api.Serve("POST", "/threads/{thread}/copy", call => call.Get<ProtocolThreads>().CopyAsync(call.Thread!, call.Aborted));
-        api.Serve("GET", "/threads/{thread}/history", call => call.Get<ProtocolThreads>().HistoryAsync(call.Thread!, call.Query, call.Aborted));
-        api.Serve("POST", "/threads/{thread}/history", call => call.Get<ProtocolThreads>().HistoryAsync(call.Thread!, call.Body, call.Aborted));
-        api.Serve("GET", "/threads/{thread}/state", call => call.Get<ProtocolThreads>().StateAsync(call.Thread!, call.Aborted));
-        api.Serve("POST", "/threads/{thread}/commands", call => call.Get<ThreadCommands>().AnswerAsync(call.Thread!, call.Body, call.Aborted));
+        api.MapRoute("POST", "/threads", call => call.Get<ProtocolThreads>().CreateAsync(call.Body, call.Aborted));
+        api.MapRoute("POST", "/threads/search", call => call.Get<ProtocolThreads>().SearchAsync(call.Body, call.Aborted));
+        api.MapRoute("GET", "/threads/{thread}", call => call.Get<ProtocolThreads>().GetAsync(call.ThreadId!, call.Aborted));
+        api.MapRoute("PATCH", "/threads/{thread}", call => call.Get<ProtocolThreads>().PatchAsync(call.ThreadId!, call.Body, call.Aborted));
+        api.MapRoute("DELETE", "/threads/{thread}", call => call.Get<ProtocolThreads>().DeleteAsync(call.ThreadId!, call.Aborted));
+        api.MapRoute("POST", "/threads/{thread}/copy", call => call.Get<ProtocolThreads>().CopyAsync(call.ThreadId!, call.Aborted));
+        api.MapRoute("GET", "/threads/{thread}/history", call => call.Get<ProtocolThreads>().GetHistoryAsync(call.ThreadId!, call.Query, call.Aborted));
+        api.MapRoute("POST", "/threads/{thread}/history", call => call.Get<ProtocolThreads>().GetHistoryAsync(call.ThreadId!, call.Body, call.Aborted));
+        api.MapRoute("GET", "/threads/{thread}/state", call => call.Get<ProtocolThreads>().GetStateAsync(call.ThreadId!, call.Aborted));
+        api.MapRoute("POST", "/threads/{thread}/commands", call => call.Get<ThreadCommandHandler>().ExecuteAsync(call.ThreadId!, call.Body, call.Aborted));
 
         // LangGraph clients use the second path, and also use GET without a WebSocket.
         foreach (var path in new[] { "/threads/{thread}/stream", "/threads/{thread}/stream/events" })
         {
-            api.Serve("POST", path, FollowAsync);
-            api.Serve("GET", path, JoinAsync);
+            api.MapRoute("POST", path, StreamThreadEventsAsync);
+            api.MapRoute("GET", path, StreamThreadRunsAsync);
         }
     }
 
     private static void MapRuns(RouteGroupBuilder api, string runs)
     {
-        api.Serve("POST", runs, async call => ProtocolRun.Of(await BeginAsync(call)));
-        api.Serve("POST", runs + "/wait", async call =>
+        api.MapRoute("POST", runs, async call => ProtocolRunMapper.ToJson(await StartRunAsync(call)));
+        api.MapRoute("POST", runs + "/wait", async call =>
         {
-            var isOfLangGraph = call.Thread is not null || call.Body.Member("assistant_id") is not null;
-            return await WaitAsync(call, await BeginAsync(call), isOfLangGraph, call.Body.Text("on_disconnect") ?? (isOfLangGraph ? "continue" : "cancel"));
+            var isLangGraphClient = call.ThreadId is not null || call.Body.FindMember("assistant_id") is not null;
+            return await WaitAsync(call, await StartRunAsync(call), isLangGraphClient, call.Body.FindString("on_disconnect") ?? (isLangGraphClient ? "continue" : "cancel"));
         });
-        api.Serve("POST", runs + "/stream", async call =>
+        api.MapRoute("POST", runs + "/stream", async call =>
         {
-            var run = await BeginAsync(call);
-            var isOfLangGraph = call.Thread is not null || call.Body.Member("assistant_id") is not null;
-            await StreamAsync(call, run, call.Body.Member("stream_mode"), call.Body.Text("on_disconnect") ?? (isOfLangGraph ? "continue" : "cancel"));
+            var run = await StartRunAsync(call);
+            var isLangGraphClient = call.ThreadId is not null || call.Body.FindMember("assistant_id") is not null;
+            await StreamAsync(call, run, call.Body.FindMember("stream_mode"), call.Body.FindString("on_disconnect") ?? (isLangGraphClient ? "continue" : "cancel"));
             return null;
         });
-        api.Serve("GET", runs + "/{run}", async call => ProtocolRun.Of(await RunAsync(call)));
-        api.Serve("GET", runs + "/{run}/wait", async call => await WaitAsync(call, await RunAsync(call), false, "continue"));
-        api.Serve("GET", runs + "/{run}/join", async call =>
-            await WaitAsync(call, await RunAsync(call), true, call.Query.Text("cancel_on_disconnect") == "1" ? "cancel" : "continue")
+        api.MapRoute("GET", runs + "/{run}", async call => ProtocolRunMapper.ToJson(await GetRunAsync(call)));
+        api.MapRoute("GET", runs + "/{run}/wait", async call => await WaitAsync(call, await GetRunAsync(call), false, "continue"));
+        api.MapRoute("GET", runs + "/{run}/join", async call =>
+            await WaitAsync(call, await GetRunAsync(call), true, call.Query.FindString("cancel_on_disconnect") == "1" ? "cancel" : "continue")
         );
-        api.Serve("GET", runs + "/{run}/stream", async call =>
+        api.MapRoute("GET", runs + "/{run}/stream", async call =>
         {
-            var isCancelled = call.Query.Text("cancel_on_disconnect") == "1";
-            await StreamAsync(call, await RunAsync(call), call.Query.Member("stream_mode"), isCancelled ? "cancel" : "continue");
+            var isCancelled = call.Query.FindString("cancel_on_disconnect") == "1";
+            await StreamAsync(call, await GetRunAsync(call), call.Query.FindMember("stream_mode"), isCancelled ? "cancel" : "continue");
             return null;
         });
-        api.Serve("POST", runs + "/{run}/cancel", async call =>
+        api.MapRoute("POST", runs + "/{run}/cancel", async call =>
         {
-            await call.Get<ProtocolRuns>().CancelAsync(await RunAsync(call), call.Aborted);
+            await call.Get<ProtocolRuns>().CancelAsync(await GetRunAsync(call), call.Aborted);
             return null;
         });
-        api.Serve("DELETE", runs + "/{run}", async call =>
+        api.MapRoute("DELETE", runs + "/{run}", async call =>
         {
-            call.Get<ProtocolRuns>().Delete(await RunAsync(call));
+            call.Get<ProtocolRuns>().Delete(await GetRunAsync(call));
             return null;
         });
     }
 
     private static void MapStore(RouteGroupBuilder api)
     {
-        api.Serve("PUT", "/store/items", call => call.Get<StoreItems>().PutAsync(call.Body, call.Aborted));
-        api.Serve("DELETE", "/store/items", call => call.Get<StoreItems>().DeleteAsync(call.Body, call.Aborted));
-        api.Serve("GET", "/store/items", async call =>
+        api.MapRoute("PUT", "/store/items", call => call.Get<ProtocolItemStore>().PutAsync(call.Body, call.Aborted));
+        api.MapRoute("DELETE", "/store/items", call => call.Get<ProtocolItemStore>().DeleteAsync(call.Body, call.Aborted));
+        api.MapRoute("GET", "/store/items", async call =>
         {
             // A single value contains the namespace segments, separated by dots.
             var given = call.Context.Request.Query["namespace"];
             IReadOnlyList<string> space = given.Count == 1 ? given[0]!.Split('.', StringSplitOptions.RemoveEmptyEntries) : [.. given.Select(n => n!)];
-            var item = await call.Get<StoreItems>().GetAsync(space, call.Query.Text("key"), call.Aborted);
-            return item is null && call.TakesOnlyJson ? throw ProtocolException.NotFound("Item not found.") : item ?? ProtocolCall.Null;
+            var item = await call.Get<ProtocolItemStore>().GetAsync(space, call.Query.FindString("key"), call.Aborted);
+            return item is null && call.AcceptsOnlyJson ? throw AgentProtocolException.NotFound("Item not found.") : item ?? ProtocolCall.Null;
         });
-        api.Serve("POST", "/store/items/search", call => call.Get<StoreItems>().SearchAsync(call.Body, call.Aborted));
-        api.Serve("POST", "/store/namespaces", async call =>
+        api.MapRoute("POST", "/store/items/search", call => call.Get<ProtocolItemStore>().SearchAsync(call.Body, call.Aborted));
+        api.MapRoute("POST", "/store/namespaces", async call =>
         {
-            var all = await call.Get<StoreItems>().NamespacesAsync(call.Body, call.Aborted);
-            return call.TakesOnlyJson ? all : new JsonObject { ["namespaces"] = all };
+            var all = await call.Get<ProtocolItemStore>().ListNamespacesAsync(call.Body, call.Aborted);
+            return call.AcceptsOnlyJson ? all : new JsonObject { ["namespaces"] = all };
         });
     }
 
-    private static Task<TaskView> RunAsync(ProtocolCall call) => call.Get<ProtocolRuns>().GetAsync(call.Thread, call.Named("run")!, call.Aborted);
+    private static Task<TaskView> GetRunAsync(ProtocolCall call) => call.Get<ProtocolRuns>().GetAsync(call.ThreadId, call.GetPathParameter("run")!, call.Aborted);
 
     // LangGraph clients append these header values to their configured base URL.
-    private static async Task<TaskView> BeginAsync(ProtocolCall call)
+    private static async Task<TaskView> StartRunAsync(ProtocolCall call)
     {
-        var run = await call.Get<ProtocolRuns>().BeginAsync(call.Thread, call.Body, call.Aborted);
-        var thread = call.Thread is { } id ? $"/threads/{id}" : "";
-        call.Context.Response.Headers.ContentLocation = $"{thread}/runs/{ProtocolRun.IdOf(run.Id)}";
+        var run = await call.Get<ProtocolRuns>().StartAsync(call.ThreadId, call.Body, call.Aborted);
+        var thread = call.ThreadId is { } id ? $"/threads/{id}" : "";
+        call.Context.Response.Headers.ContentLocation = $"{thread}/runs/{ProtocolRunMapper.ToRunId(run.Id)}";
         return run;
     }
 
-    private static async Task<JsonNode?> WaitAsync(ProtocolCall call, TaskView run, bool isOfLangGraph, string onDisconnect)
+    private static async Task<JsonNode?> WaitAsync(ProtocolCall call, TaskView run, bool isLangGraphClient, string onDisconnect)
     {
         var runs = call.Get<ProtocolRuns>();
         try
         {
             // Send spaces before the response to keep the connection open.
             var ended = runs.WaitAsync(run, call.Aborted);
-            await call.UntilAsync(ended, " ", Json);
-            return isOfLangGraph ? await runs.ValuesAsync(await ended, call.Aborted) : await runs.ResultAsync(await ended, call.Aborted);
+            await call.WaitWithKeepAliveAsync(ended, " ", Json);
+            return isLangGraphClient ? await runs.GetValuesAsync(await ended, call.Aborted) : await runs.GetResultAsync(await ended, call.Aborted);
         }
         catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && onDisconnect == "cancel")
         {
@@ -176,14 +176,14 @@ internal static partial class AgentProtocolEndpoint
     private static async Task StreamAsync(ProtocolCall call, TaskView run, JsonElement? modes, string onDisconnect)
     {
         var runs = call.Get<ProtocolRuns>();
-        if (onDisconnect != "cancel" && call.Thread is { } thread)
+        if (onDisconnect != "cancel" && call.ThreadId is { } thread)
         {
-            call.Context.Response.Headers.Location = $"/threads/{thread}/runs/{ProtocolRun.IdOf(run.Id)}/stream";
+            call.Context.Response.Headers.Location = $"/threads/{thread}/runs/{ProtocolRunMapper.ToRunId(run.Id)}/stream";
         }
 
         try
         {
-            await SendAsync(call, runs.StreamAsync(run, RunRequest.ModesOf(modes), call.Aborted), e => Event(e.Event, e.Data));
+            await SendAsync(call, runs.StreamAsync(run, RunRequest.ParseStreamModes(modes), call.Aborted), e => FormatEvent(e.Event, e.Data));
         }
         catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && onDisconnect == "cancel")
         {
@@ -192,25 +192,25 @@ internal static partial class AgentProtocolEndpoint
         }
     }
 
-    private static Task<JsonNode?> FollowAsync(ProtocolCall call)
+    private static Task<JsonNode?> StreamThreadEventsAsync(ProtocolCall call)
     {
-        var (thread, wanted) = (call.Get<ProtocolThreads>().Find(call.Thread!), EventFilter.Read(call.Body));
-        return ListenAsync(call, ended => call.Get<ThreadFeed>().EventsAsync(thread.Id, wanted, ended), e => $"id: {e.Id}\n{Event(e.Method, e.ToJson())}");
+        var (thread, filter) = (call.Get<ProtocolThreads>().GetRequired(call.ThreadId!), EventFilter.Parse(call.Body));
+        return StreamUntilClosedAsync(call, ended => call.Get<ThreadFeed>().StreamEventsAsync(thread.Id, filter, ended), e => $"id: {e.Id}\n{FormatEvent(e.Method, e.ToJson())}");
     }
 
-    private static Task<JsonNode?> JoinAsync(ProtocolCall call)
+    private static Task<JsonNode?> StreamThreadRunsAsync(ProtocolCall call)
     {
         if (call.Context.WebSockets.IsWebSocketRequest)
         {
-            throw ProtocolException.Invalid($"WebSocket is not supported on this route. To receive events, POST {call.Context.Request.Path} with a list of 'channels'.");
+            throw AgentProtocolException.Invalid($"WebSocket is not supported on this route. To receive events, POST {call.Context.Request.Path} with a list of 'channels'.");
         }
 
-        var thread = call.Get<ProtocolThreads>().Find(call.Thread!);
-        return ListenAsync(call, ended => call.Get<ThreadFeed>().NewsAsync(thread.Id, ended), e => Event(e.Event, e.Data));
+        var thread = call.Get<ProtocolThreads>().GetRequired(call.ThreadId!);
+        return StreamUntilClosedAsync(call, ended => call.Get<ThreadFeed>().StreamRunsAsync(thread.Id, ended), e => FormatEvent(e.Event, e.Data));
     }
 
     /// <summary>Sends an unbounded event stream until the client disconnects or the peer stops.</summary>
-    private static async Task<JsonNode?> ListenAsync<T>(ProtocolCall call, Func<CancellationToken, IAsyncEnumerable<T>> news, Func<T, string> write)
+    private static async Task<JsonNode?> StreamUntilClosedAsync<T>(ProtocolCall call, Func<CancellationToken, IAsyncEnumerable<T>> source, Func<T, string> write)
     {
         var stopping = call.Get<IHostApplicationLifetime>().ApplicationStopping;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(call.Aborted, stopping);
@@ -218,7 +218,7 @@ internal static partial class AgentProtocolEndpoint
         {
             // The client waits for the subscription to be confirmed before it starts a run.
             await call.WriteAsync(": listening\n\n", EventStream);
-            await SendAsync(call, news(ended.Token), write);
+            await SendAsync(call, source(ended.Token), write);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
@@ -228,15 +228,15 @@ internal static partial class AgentProtocolEndpoint
         return null;
     }
 
-    private static string Event(string name, JsonNode data) => $"event: {name}\ndata: {data.ToJsonString(JsonText.Plain)}\n\n";
+    private static string FormatEvent(string name, JsonNode data) => $"event: {name}\ndata: {data.ToJsonString(JsonText.Plain)}\n\n";
 
-    private static async Task SendAsync<T>(ProtocolCall call, IAsyncEnumerable<T> news, Func<T, string> write)
+    private static async Task SendAsync<T>(ProtocolCall call, IAsyncEnumerable<T> source, Func<T, string> write)
     {
-        await using var events = news.GetAsyncEnumerator(call.Aborted);
+        await using var events = source.GetAsyncEnumerator(call.Aborted);
         while (true)
         {
             var next = events.MoveNextAsync().AsTask();
-            await call.UntilAsync(next, ": still running\n\n", EventStream);
+            await call.WaitWithKeepAliveAsync(next, ": still running\n\n", EventStream);
             if (!await next)
             {
                 return;
@@ -246,15 +246,15 @@ internal static partial class AgentProtocolEndpoint
         }
     }
 
-    private static void Serve(this RouteGroupBuilder api, string verb, string path, Answer answer) =>
-        api.MapMethods(path, [verb], (RequestDelegate)(context => ServeAsync(context, answer)));
+    private static void MapRoute(this RouteGroupBuilder api, string httpMethod, string path, RouteHandler handler) =>
+        api.MapMethods(path, [httpMethod], (RequestDelegate)(context => ServeAsync(context, handler)));
 
-    private static async Task ServeAsync(HttpContext context, Answer answer)
+    private static async Task ServeAsync(HttpContext context, RouteHandler handler)
     {
         try
         {
-            var call = new ProtocolCall(context, await A2aEndpoint.ReadAsync(context));
-            if (await answer(call) is { } json)
+            var call = new ProtocolCall(context, await A2aEndpoint.ReadJsonBodyAsync(context));
+            if (await handler(call) is { } json)
             {
                 await call.WriteAsync(json == ProtocolCall.Null ? "null" : json.ToJsonString(JsonText.Plain), Json);
             }
@@ -269,17 +269,17 @@ internal static partial class AgentProtocolEndpoint
         }
         catch (Exception e) when (!context.Response.HasStarted)
         {
-            var refused = ProtocolException.Of(e);
-            if (refused is null)
+            var error = AgentProtocolException.From(e);
+            if (error is null)
             {
                 LogFailed(context.RequestServices.GetRequiredService<ILogger<ProtocolCall>>(), e);
             }
 
-            await WriteErrorAsync(context, refused ?? new(HttpStatusCode.InternalServerError, ErrorCodes.Internal, "Internal error. See the peer's log for details."));
+            await WriteErrorAsync(context, error ?? new(HttpStatusCode.InternalServerError, ErrorCodes.Internal, "Internal error. See the peer's log for details."));
         }
     }
 
-    private static Task WriteErrorAsync(HttpContext context, ProtocolException error)
+    private static Task WriteErrorAsync(HttpContext context, AgentProtocolException error)
     {
         context.Response.StatusCode = (int)error.Status;
         context.Response.ContentType = Json;

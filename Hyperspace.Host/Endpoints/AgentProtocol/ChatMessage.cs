@@ -13,13 +13,13 @@ internal sealed record ChatMessage(string Id, string Role, string Text)
     private static readonly (string Role, string Type)[] Names = [("user", "human"), ("assistant", "ai"), ("system", "system"), ("tool", "tool")];
 
     /// <summary>Parses a client's list of messages. Returns null if the list is absent.</summary>
-    /// <exception cref="ProtocolException">The value is not a list of messages, or a message has content other than text.</exception>
-    public static IReadOnlyList<ChatMessage>? ReadAll(JsonElement? given) =>
+    /// <exception cref="AgentProtocolException">The value is not a list of messages, or a message has content other than text.</exception>
+    public static IReadOnlyList<ChatMessage>? ParseList(JsonElement? given) =>
         given switch
         {
             null or { ValueKind: JsonValueKind.Null } => null,
-            { ValueKind: JsonValueKind.Array } messages => [.. messages.EnumerateArray().Select(Read)],
-            _ => throw ProtocolException.Invalid("'messages' must be an array, for example [{\"role\":\"user\",\"content\":\"…\"}]."),
+            { ValueKind: JsonValueKind.Array } messages => [.. messages.EnumerateArray().Select(Parse)],
+            _ => throw AgentProtocolException.Invalid("'messages' must be an array, for example [{\"role\":\"user\",\"content\":\"…\"}]."),
         };
 
     /// <summary>Converts the message to the JSON that clients expect.</summary>
@@ -36,19 +36,19 @@ internal sealed record ChatMessage(string Id, string Role, string Text)
     public static JsonArray ToJson(IEnumerable<ChatMessage> messages) => [.. messages.Select(m => m.ToJson())];
 
     /// <summary>Returns the role for an Agent Protocol role name or a LangChain type name. Defaults to "user".</summary>
-    public static string RoleOf(string? name) => Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role ?? "user";
+    public static string ParseRole(string? name) => Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role ?? "user";
 
-    private static ChatMessage Read(JsonElement message)
+    private static ChatMessage Parse(JsonElement message)
     {
-        var name = message.Text("role") ?? message.Text("type") ?? "user";
+        var name = message.FindString("role") ?? message.FindString("type") ?? "user";
         var role = Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role
-            ?? throw ProtocolException.Invalid($"Unknown message role '{name}': expected user, assistant, system or tool.");
-        var content = message.Member("content");
+            ?? throw AgentProtocolException.Invalid($"Unknown message role '{name}': expected user, assistant, system or tool.");
+        var content = message.FindMember("content");
         return
             content is { ValueKind: JsonValueKind.String }
-            || (content is { ValueKind: JsonValueKind.Array } && content.Items().All(block => block.Text("text") is not null))
-            ? new ChatMessage(message.Text("id") is { Length: > 0 } id ? id : Guid.NewGuid().ToString(), role, content.Texts())
-            : throw ProtocolException.Invalid(
+            || (content is { ValueKind: JsonValueKind.Array } && content.EnumerateItems().All(block => block.FindString("text") is not null))
+            ? new ChatMessage(message.FindString("id") is { Length: > 0 } id ? id : Guid.NewGuid().ToString(), role, content.JoinTextBlocks())
+            : throw AgentProtocolException.Invalid(
                 "A message's 'content' must be a string or an array of blocks that each have 'text'. Other content types are not supported."
             );
     }

@@ -15,9 +15,9 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <param name="time">The clock.</param>
 internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
 {
-    private const int Most = 100;
+    private const int MaxResults = 100;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(5);
 
     private static readonly JsonObject Schema = new()
     {
@@ -45,22 +45,22 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
     /// <summary>Searches agents by name and metadata. Workers that serve the same task type on different peers appear as one agent.</summary>
     public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
     {
-        var (name, (offset, limit)) = (body.Text("name") ?? body.Text("graph_id"), ProtocolThreads.PageOf(body));
-        var found = (await FindAsync(name, [WorkerTags.Agent], cancellationToken)).Select(Show).DistinctBy(agent => agent["agent_id"]!.ToString());
+        var (name, (offset, limit)) = (body.FindString("name") ?? body.FindString("graph_id"), ProtocolThreads.ReadPage(body));
+        var found = (await FindAsync(name, [WorkerTags.Agent], cancellationToken)).Select(ToJson).DistinctBy(agent => agent["agent_id"]!.ToString());
         var all = found
-            .Prepend(Anybody())
+            .Prepend(CreateDefaultAgent())
             .Where(agent => name is null || agent["name"]!.ToString().Contains(name, StringComparison.OrdinalIgnoreCase))
-            .Where(agent => ProtocolThreads.Has((JsonObject)agent["metadata"]!, ProtocolThreads.MetadataOf(body)));
+            .Where(agent => ProtocolThreads.MatchesFilter((JsonObject)agent["metadata"]!, ProtocolThreads.ReadMetadata(body)));
         return new JsonArray([.. all.Skip(offset).Take(limit)]);
     }
 
     /// <summary>Returns the agent with the given id.</summary>
-    /// <exception cref="ProtocolException">No agent has that id.</exception>
+    /// <exception cref="AgentProtocolException">No agent has that id.</exception>
     public async Task<JsonNode?> GetAsync(string id, CancellationToken cancellationToken)
     {
-        if (id == RunRequest.Anybody)
+        if (id == RunRequest.DefaultAgentId)
         {
-            return Anybody();
+            return CreateDefaultAgent();
         }
 
         var isTool = id.Contains('/', StringComparison.Ordinal);
@@ -68,8 +68,8 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
             ? await FindAsync(id.Split('/', 2)[1], [], cancellationToken)
             : await FindAsync(null, [WorkerTags.TypePrefix + id], cancellationToken);
         return found.FirstOrDefault(tool => !isTool || tool.Id.Value == id) is { } agent
-            ? Show(agent)
-            : throw ProtocolException.NotFound($"Agent '{id}' not found. List agents with POST /agents/search, or use '{RunRequest.Anybody}' to select the best match automatically.");
+            ? ToJson(agent)
+            : throw AgentProtocolException.NotFound($"Agent '{id}' not found. List agents with POST /agents/search, or use '{RunRequest.DefaultAgentId}' to select the best match automatically.");
     }
 
     /// <summary>Returns an agent's input, output, state and config schemas, which are the same for all agents.</summary>
@@ -88,22 +88,22 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
 
     private async Task<IReadOnlyList<DiscoveredTool>> FindAsync(string? query, string[] tags, CancellationToken cancellationToken)
     {
-        var discover = new ToolCommands.Discover(query, tags, null, null, Most, SearchTimeout) { MinScore = 0 };
-        return (await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + Grace, cancellationToken)).Tools;
+        var discover = new ToolCommands.Discover(query, tags, null, null, MaxResults, SearchTimeout) { MinScore = 0 };
+        return (await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + TimeoutMargin, cancellationToken)).Tools;
     }
 
-    private JsonObject Anybody() => Show(RunRequest.Anybody, "Delegates a task to the best-matching agent in the network and pays that agent within a budget.", []);
+    private JsonObject CreateDefaultAgent() => ToJson(RunRequest.DefaultAgentId, "Delegates a task to the best-matching agent in the network and pays that agent within a budget.", []);
 
-    private JsonObject Show(DiscoveredTool tool)
+    private JsonObject ToJson(DiscoveredTool tool)
     {
         var type = tool.Definition.Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal)
             ? tool.Definition.Name[WorkerTags.TypePrefix.Length..]
             : null;
         var metadata = new JsonObject { ["price"] = tool.Definition.Price.ToDecimal(), ["currency"] = tool.Definition.Price.Currency.Code };
-        return Show(type ?? tool.Id.Value, tool.Definition.Description, metadata, type ?? tool.Definition.Name);
+        return ToJson(type ?? tool.Id.Value, tool.Definition.Description, metadata, type ?? tool.Definition.Name);
     }
 
-    private JsonObject Show(string id, string description, JsonObject metadata, string? name = null)
+    private JsonObject ToJson(string id, string description, JsonObject metadata, string? name = null)
     {
         // LangGraph assistants have a creation time. These agents are generated on demand, so use the current time.
         var now = time.GetUtcNow().UtcDateTime;

@@ -12,7 +12,7 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
 {
     // Clients close a connection that is idle for five minutes.
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(15);
 
     /// <summary>A sentinel that a handler returns to respond with JSON null. Returning a null reference sends a response without a body.</summary>
     public static JsonNode Null { get; } = new JsonObject();
@@ -21,30 +21,30 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
     public CancellationToken Aborted => Context.RequestAborted;
 
     /// <summary>The thread id from the path, or null if the path has none.</summary>
-    public string? Thread => Named("thread");
+    public string? ThreadId => GetPathParameter("thread");
 
     /// <summary>The query string parameters as a JSON object, in the same shape as a request body.</summary>
     public JsonElement Query =>
         JsonSerializer.SerializeToElement(Context.Request.Query.ToDictionary(q => q.Key, q => q.Value.Count == 1 ? (object?)q.Value[0] : q.Value.ToArray()));
 
     /// <summary>Whether the Accept header names JSON, which identifies a client generated from the protocol's OpenAPI document.</summary>
-    public bool TakesOnlyJson => Context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
+    public bool AcceptsOnlyJson => Context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Resolves a service from the request's service provider.</summary>
     public T Get<T>()
         where T : notnull => Context.RequestServices.GetRequiredService<T>();
 
     /// <summary>Returns a path parameter with slashes decoded. Clients escape slashes, and the server does not unescape them.</summary>
-    public string? Named(string name) => (Context.GetRouteValue(name) as string)?.Replace("%2F", "/", StringComparison.OrdinalIgnoreCase);
+    public string? GetPathParameter(string name) => (Context.GetRouteValue(name) as string)?.Replace("%2F", "/", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
     /// Waits for a task to complete or fail, and sends keep-alive text periodically in the meantime. The task must end when the client disconnects.
     /// </summary>
-    public async Task UntilAsync(Task work, string nothing, string contentType)
+    public async Task WaitWithKeepAliveAsync(Task work, string keepAliveText, string contentType)
     {
-        while (await Task.WhenAny(work, Task.Delay(Silence, Aborted)) != work && !Aborted.IsCancellationRequested)
+        while (await Task.WhenAny(work, Task.Delay(KeepAliveInterval, Aborted)) != work && !Aborted.IsCancellationRequested)
         {
-            await WriteAsync(nothing, contentType);
+            await WriteAsync(keepAliveText, contentType);
         }
 
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -9,40 +9,40 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <summary>Implements the Agent Protocol's thread operations. A thread combines the state that clients wrote with the tasks that are its runs.</summary>
 /// <param name="store">The thread store.</param>
 /// <param name="tasks">The peer's tasks.</param>
-internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
+internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
 {
     private const int MaxCopiedCharacters = 128 * 1024;
 
     /// <summary>Creates a thread. Returns the existing thread instead if the id is in use and <c>if_exists</c> is <c>do_nothing</c>.</summary>
     public async Task<JsonNode?> CreateAsync(JsonElement body, CancellationToken cancellationToken)
     {
-        if (body.Member("supersteps") is { ValueKind: not JsonValueKind.Null })
+        if (body.FindMember("supersteps") is { ValueKind: not JsonValueKind.Null })
         {
-            throw ProtocolException.Invalid("'supersteps' is not supported. Create the thread, then PATCH it with its initial 'messages'.");
+            throw AgentProtocolException.Invalid("'supersteps' is not supported. Create the thread, then PATCH it with its initial 'messages'.");
         }
 
-        var id = body.Text("thread_id");
-        var thread = id is not null && body.Text("if_exists") == "do_nothing" ? store.Find(id) : null;
-        return await ShowAsync(thread ?? store.Create(id, MetadataOf(body), ThreadState.Empty), cancellationToken);
+        var id = body.FindString("thread_id");
+        var thread = id is not null && body.FindString("if_exists") == "do_nothing" ? store.Find(id) : null;
+        return await ToJsonAsync(thread ?? store.Create(id, ReadMetadata(body), ThreadState.Empty), cancellationToken);
     }
 
     /// <summary>Returns the thread with the given id as JSON.</summary>
-    public Task<JsonNode?> GetAsync(string id, CancellationToken cancellationToken) => ShowAsync(Find(id), cancellationToken);
+    public Task<JsonNode?> GetAsync(string id, CancellationToken cancellationToken) => ToJsonAsync(GetRequired(id), cancellationToken);
 
     /// <summary>Merges metadata, messages and values into a thread.</summary>
     public async Task<JsonNode?> PatchAsync(string id, JsonElement body, CancellationToken cancellationToken)
     {
-        var (messages, values) = (ChatMessage.ReadAll(body.Member("messages") ?? body.Member("values")?.Member("messages")), ObjectOf(body.Member("values")));
-        if (body.Member("checkpoint") is { ValueKind: not JsonValueKind.Null })
+        var (messages, values) = (ChatMessage.ParseList(body.FindMember("messages") ?? body.FindMember("values")?.FindMember("messages")), AsObject(body.FindMember("values")));
+        if (body.FindMember("checkpoint") is { ValueKind: not JsonValueKind.Null })
         {
-            throw ProtocolException.Invalid("'checkpoint' is not supported: a thread always continues from its latest state. Copy the thread to branch it.");
+            throw AgentProtocolException.Invalid("'checkpoint' is not supported: a thread always continues from its latest state. Copy the thread to branch it.");
         }
 
-        var state = messages is null && values is null ? null : (await StateAsync(Find(id), cancellationToken)).With(messages ?? [], values);
-        var changed = store.Change(id, (thread, now) =>
+        var state = messages is null && values is null ? null : (await GetStateAsync(GetRequired(id), cancellationToken)).Merge(messages ?? [], values);
+        var changed = store.Update(id, (thread, now) =>
         {
             var metadata = (JsonObject)thread.Metadata.DeepClone();
-            foreach (var (name, value) in MetadataOf(body))
+            foreach (var (name, value) in ReadMetadata(body))
             {
                 metadata[name] = value?.DeepClone();
             }
@@ -50,15 +50,15 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
             thread = thread with { Metadata = metadata };
             return state is null ? thread : thread with { WrittenAt = now, Messages = state.Messages, Values = state.Values };
         });
-        return await ShowAsync(changed, cancellationToken);
+        return await ToJsonAsync(changed, cancellationToken);
     }
 
     /// <summary>Deletes a thread and cancels its active runs.</summary>
     public async Task<JsonNode?> DeleteAsync(string id, CancellationToken cancellationToken)
     {
-        foreach (var run in Of(Find(id), await tasks.EntriesAsync(cancellationToken)).Where(run => run.EndedAt is null))
+        foreach (var run in FilterByThread(GetRequired(id), await tasks.ListEntriesAsync(cancellationToken)).Where(run => run.EndedAt is null))
         {
-            await tasks.CallOffAsync(run.Id, cancellationToken);
+            await tasks.CancelIfRunningAsync(run.Id, cancellationToken);
         }
 
         store.Remove(id);
@@ -68,29 +68,29 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
     /// <summary>Creates a copy of a thread. If the messages exceed the size limit, only the newest are copied.</summary>
     public async Task<JsonNode?> CopyAsync(string id, CancellationToken cancellationToken)
     {
-        var thread = Find(id);
-        var (state, room) = (await StateAsync(thread, cancellationToken), MaxCopiedCharacters);
-        var newest = state.Messages.Reverse().TakeWhile(m => (room -= m.Text.Length) >= 0).Reverse();
-        return await ShowAsync(store.Create(null, (JsonObject)thread.Metadata.DeepClone(), state with { Messages = [.. newest] }), cancellationToken);
+        var thread = GetRequired(id);
+        var (state, remaining) = (await GetStateAsync(thread, cancellationToken), MaxCopiedCharacters);
+        var newest = state.Messages.Reverse().TakeWhile(m => (remaining -= m.Text.Length) >= 0).Reverse();
+        return await ToJsonAsync(store.Create(null, (JsonObject)thread.Metadata.DeepClone(), state with { Messages = [.. newest] }), cancellationToken);
     }
 
     /// <summary>Returns the threads that match a search request, most recently updated first.</summary>
     public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
     {
-        var (offset, limit) = PageOf(body);
-        var (status, values) = (body.Text("status"), ObjectOf(body.Member("values")));
-        var ids = body.Member("ids") is { ValueKind: JsonValueKind.Array } wanted ? wanted.EnumerateArray().Select(i => i.ToString()).ToHashSet() : null;
-        var entries = await tasks.EntriesAsync(cancellationToken);
+        var (offset, limit) = ReadPage(body);
+        var (status, values) = (body.FindString("status"), AsObject(body.FindMember("values")));
+        var ids = body.FindMember("ids") is { ValueKind: JsonValueKind.Array } filter ? filter.EnumerateArray().Select(i => i.ToString()).ToHashSet() : null;
+        var entries = await tasks.ListEntriesAsync(cancellationToken);
         var found = new JsonArray();
-        foreach (var thread in store.All.Where(t => ids?.Contains(t.Id) != false && Has(t.Metadata, MetadataOf(body))))
+        foreach (var thread in store.All.Where(t => ids?.Contains(t.Id) != false && MatchesFilter(t.Metadata, ReadMetadata(body))))
         {
             if (found.Count == limit)
             {
                 break;
             }
 
-            var json = status is null && values is null && offset > 0 ? null : await ShowAsync(thread, entries, cancellationToken);
-            if (json is null || ((status is null || json["status"]!.ToString() == status) && Has((JsonObject)json["values"]!, values)))
+            var json = status is null && values is null && offset > 0 ? null : await ToJsonAsync(thread, entries, cancellationToken);
+            if (json is null || ((status is null || json["status"]!.ToString() == status) && MatchesFilter((JsonObject)json["values"]!, values)))
             {
                 if (offset-- <= 0)
                 {
@@ -103,20 +103,20 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
     }
 
     /// <summary>Returns the thread's state after each completed run, newest first.</summary>
-    public async Task<JsonNode?> HistoryAsync(string id, JsonElement body, CancellationToken cancellationToken)
+    public async Task<JsonNode?> GetHistoryAsync(string id, JsonElement body, CancellationToken cancellationToken)
     {
-        var thread = Find(id);
-        var before = body.Text("before")
-            ?? body.Member("before")?.Member("configurable")?.Text("checkpoint_id")
-            ?? body.Member("before")?.Text("checkpoint_id");
+        var thread = GetRequired(id);
+        var before = body.FindString("before")
+            ?? body.FindMember("before")?.FindMember("configurable")?.FindString("checkpoint_id")
+            ?? body.FindMember("before")?.FindString("checkpoint_id");
         var state = thread.State;
         List<(string Id, DateTimeOffset At, ThreadState State)> all = [(thread.Id, thread.WrittenAt, state)];
-        foreach (var run in await RunsAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken))
+        foreach (var run in await GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken))
         {
             if (run.Status == WorkStatus.Completed)
             {
                 state = state.After(run);
-                all.Add((ProtocolRun.IdOf(run.Id), run.EndedAt!.Value, state));
+                all.Add((ProtocolRunMapper.ToRunId(run.Id), run.EndedAt!.Value, state));
             }
         }
 
@@ -124,62 +124,62 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
         var start = before is null ? 0 : all.FindIndex(s => s.Id == before) + 1;
         return new JsonArray([
             .. all.Skip(start)
-                .Take(PageOf(body).Limit)
-                .Select((s, i) => Checkpoint(thread, s, all.Count - start - i - 1, start + i + 1 < all.Count ? all[start + i + 1].Id : null)),
+                .Take(ReadPage(body).Limit)
+                .Select((s, i) => CreateCheckpoint(thread, s, all.Count - start - i - 1, start + i + 1 < all.Count ? all[start + i + 1].Id : null)),
         ]);
     }
 
     /// <summary>Returns the newest checkpoint in a thread's history.</summary>
-    public async Task<JsonNode?> StateAsync(string id, CancellationToken cancellationToken) =>
-        ((JsonArray)(await HistoryAsync(id, default, cancellationToken))!)[0]!.DeepClone();
+    public async Task<JsonNode?> GetStateAsync(string id, CancellationToken cancellationToken) =>
+        ((JsonArray)(await GetHistoryAsync(id, default, cancellationToken))!)[0]!.DeepClone();
 
     /// <summary>Returns a thread's current state.</summary>
-    public async Task<ThreadState> StateAsync(StoredThread thread, CancellationToken cancellationToken) =>
-        (await RunsAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken)).Aggregate(thread.State, (state, run) => state.After(run));
+    public async Task<ThreadState> GetStateAsync(StoredThread thread, CancellationToken cancellationToken) =>
+        (await GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken)).Aggregate(thread.State, (state, run) => state.After(run));
 
     /// <summary>Returns a thread's most recent runs since a client last wrote its state, oldest first.</summary>
-    public async Task<IReadOnlyList<TaskView>> RunsAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken) =>
+    public async Task<IReadOnlyList<TaskView>> GetRunsAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken) =>
         await Task.WhenAll(
-            Of(thread, entries)
+            FilterByThread(thread, entries)
                 .Where(run => run.EndedAt is null || run.EndedAt > thread.WrittenAt)
-                .Take(ThreadLimits.Runs)
+                .Take(ThreadLimits.MaxRuns)
                 .Reverse()
                 .Select(run => tasks.GetAsync(run.Id.Value, cancellationToken))
         );
 
     /// <summary>Returns a thread's latest run, or null if there has been none since a client last wrote its state.</summary>
-    public async Task<TaskView?> LastRunAsync(string id, CancellationToken cancellationToken) =>
-        (await RunsAsync(Find(id), await tasks.EntriesAsync(cancellationToken), cancellationToken)).LastOrDefault();
+    public async Task<TaskView?> GetLastRunAsync(string id, CancellationToken cancellationToken) =>
+        (await GetRunsAsync(GetRequired(id), await tasks.ListEntriesAsync(cancellationToken), cancellationToken)).LastOrDefault();
 
     /// <summary>Returns the stored thread with the given id.</summary>
-    /// <exception cref="ProtocolException">No thread has that id.</exception>
-    public StoredThread Find(string id) => store.Find(id) ?? throw ThreadStore.Missing(id);
+    /// <exception cref="AgentProtocolException">No thread has that id.</exception>
+    public StoredThread GetRequired(string id) => store.Find(id) ?? throw ThreadStore.CreateNotFoundError(id);
 
     /// <summary>Returns whether a JSON object contains every property of the filter with an equal value.</summary>
-    public static bool Has(JsonObject json, JsonObject? wanted) => wanted?.All(w => JsonNode.DeepEquals(json[w.Key], w.Value)) != false;
+    public static bool MatchesFilter(JsonObject json, JsonObject? filter) => filter?.All(w => JsonNode.DeepEquals(json[w.Key], w.Value)) != false;
 
     /// <summary>Returns a request's metadata, or an empty object if it has none.</summary>
-    public static JsonObject MetadataOf(JsonElement body) => ObjectOf(body.Member("metadata")) ?? [];
+    public static JsonObject ReadMetadata(JsonElement body) => AsObject(body.FindMember("metadata")) ?? [];
 
     /// <summary>Returns a request's pagination offset and limit.</summary>
-    public static (int Offset, int Limit) PageOf(JsonElement body) =>
-        (Math.Max(0, AgentTasks.NumberOf(body, "offset") ?? 0), Math.Clamp(AgentTasks.NumberOf(body, "limit") ?? 10, 1, 1000));
+    public static (int Offset, int Limit) ReadPage(JsonElement body) =>
+        (Math.Max(0, A2aTaskService.ReadInteger(body, "offset") ?? 0), Math.Clamp(A2aTaskService.ReadInteger(body, "limit") ?? 10, 1, 1000));
 
-    private static JsonObject? ObjectOf(JsonElement? given) => given is { ValueKind: JsonValueKind.Object } json ? JsonObject.Create(json) : null;
+    private static JsonObject? AsObject(JsonElement? given) => given is { ValueKind: JsonValueKind.Object } json ? JsonObject.Create(json) : null;
 
     // If a deleted thread's id is reused, its old tasks have the same prefix. Exclude them by start time.
-    private static IEnumerable<TaskEntry> Of(StoredThread thread, IReadOnlyList<TaskEntry> entries)
+    private static IEnumerable<TaskEntry> FilterByThread(StoredThread thread, IReadOnlyList<TaskEntry> entries)
     {
-        var prefix = SentMessage.PrefixOf(thread.Id);
+        var prefix = A2aTaskSubmission.GetTaskIdPrefix(thread.Id);
         return entries.Where(t => t.Id.Value.StartsWith(prefix, StringComparison.Ordinal) && t.StartedAt >= thread.CreatedAt);
     }
 
-    private async Task<JsonNode?> ShowAsync(StoredThread thread, CancellationToken cancellationToken) =>
-        await ShowAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken);
+    private async Task<JsonNode?> ToJsonAsync(StoredThread thread, CancellationToken cancellationToken) =>
+        await ToJsonAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken);
 
-    private async Task<JsonObject> ShowAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken)
+    private async Task<JsonObject> ToJsonAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken)
     {
-        var runs = await RunsAsync(thread, entries, cancellationToken);
+        var runs = await GetRunsAsync(thread, entries, cancellationToken);
         var state = runs.Aggregate(thread.State, (state, run) => state.After(run));
         var last = runs.LastOrDefault();
         var updated = last?.EndedAt > thread.UpdatedAt ? last.EndedAt.Value : thread.UpdatedAt;
@@ -193,7 +193,7 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
             ["status"] =
                 runs.Any(run => run.EndedAt is null) ? "busy"
                 : last is null ? "idle"
-                : ProtocolRun.StatusOf(last) switch
+                : ProtocolRunMapper.GetStatus(last) switch
                 {
                     "success" => "idle",
                     "timeout" => "error",
@@ -205,11 +205,11 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
         };
     }
 
-    private static JsonObject Checkpoint(StoredThread thread, (string Id, DateTimeOffset At, ThreadState State) state, int step, string? parent) =>
+    private static JsonObject CreateCheckpoint(StoredThread thread, (string Id, DateTimeOffset At, ThreadState State) state, int step, string? parent) =>
         new()
         {
-            ["checkpoint"] = Reference(thread, state.Id),
-            ["parent_checkpoint"] = parent is null ? null : Reference(thread, parent),
+            ["checkpoint"] = CreateCheckpointReference(thread, state.Id),
+            ["parent_checkpoint"] = parent is null ? null : CreateCheckpointReference(thread, parent),
             ["created_at"] = state.At.UtcDateTime,
             ["metadata"] = new JsonObject { ["step"] = step },
             ["values"] = state.State.ToJson(),
@@ -218,7 +218,7 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
             ["tasks"] = new JsonArray(),
         };
 
-    private static JsonObject Reference(StoredThread thread, string id) =>
+    private static JsonObject CreateCheckpointReference(StoredThread thread, string id) =>
         new()
         {
             ["thread_id"] = thread.Id,

@@ -10,25 +10,25 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 internal static class RunEvents
 {
     // A sequence number is a timestamp in milliseconds plus an index within that millisecond. End events sort after start events.
-    private const long PlacesPerMillisecond = 1000;
-    private const int FirstOfEnd = 100;
+    private const long SequencesPerMillisecond = 1000;
+    private const int FirstEndEventIndex = 100;
 
     /// <summary>Creates the events for the start of a run.</summary>
     /// <param name="run">The run.</param>
     /// <param name="before">The thread's state before the run.</param>
-    public static IEnumerable<ThreadEvent> Begun(TaskView run, ThreadState before)
+    public static IEnumerable<ThreadEvent> CreateStartEvents(TaskView run, ThreadState before)
     {
-        List<(string, JsonObject)> events = [("lifecycle", Lifecycle(run, "started"))];
+        List<(string, JsonObject)> events = [("lifecycle", CreateLifecycleData(run, "started"))];
         if (run.EndedAt is null)
         {
-            events.Add(("values", before.Asked(run).ToJson()));
+            events.Add(("values", before.WithInput(run).ToJson()));
         }
 
-        return Number(run, run.StartedAt, 0, events);
+        return AssignSequences(run, run.StartedAt, 0, events);
     }
 
     /// <summary>Creates the event for a worker's progress message.</summary>
-    public static ThreadEvent Said(TaskView run, string progress, DateTimeOffset now)
+    public static ThreadEvent CreateProgressEvent(TaskView run, string progress, DateTimeOffset now)
     {
         var id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(progress)).AsSpan(0, 8));
         return new ThreadEvent("custom", new JsonObject { ["name"] = ThreadEvent.Progress, ["payload"] = progress }, $"{run.Id}-{id}", null, now);
@@ -37,21 +37,21 @@ internal static class RunEvents
     /// <summary>Creates the events for the end of a run, including its result.</summary>
     /// <param name="run">The run, which has ended.</param>
     /// <param name="before">The thread's state before the run.</param>
-    public static IEnumerable<ThreadEvent> Ended(TaskView run, ThreadState before)
+    public static IEnumerable<ThreadEvent> CreateEndEvents(TaskView run, ThreadState before)
     {
         List<(string, JsonObject)> events = [];
-        if (ThreadState.AnswerOf(run) is { } answer)
+        if (ThreadState.GetReply(run) is { } reply)
         {
-            events.AddRange(Message(answer).Select(data => ("messages", data)));
-            var update = ThreadState.DataOf(run) ?? [];
-            update["messages"] = ChatMessage.ToJson([answer]);
-            events.Add(("updates", new JsonObject { ["node"] = AgentOf(run), ["values"] = update }));
+            events.AddRange(CreateMessageEvents(reply).Select(data => ("messages", data)));
+            var update = ThreadState.GetData(run) ?? [];
+            update["messages"] = ChatMessage.ToJson([reply]);
+            events.Add(("updates", new JsonObject { ["node"] = GetAgentId(run), ["values"] = update }));
         }
 
         events.Add(("values", before.After(run).ToJson()));
-        if (AgentTask.QuestionOf(run) is { } question)
+        if (A2aTaskMapper.GetInputRequest(run) is { } question)
         {
-            var id = ProtocolRun.IdOf(run.Id);
+            var id = ProtocolRunMapper.ToRunId(run.Id);
             events.Add(
                 (
                     "input.requested",
@@ -65,16 +65,16 @@ internal static class RunEvents
             );
         }
 
-        events.Add(("lifecycle", Lifecycle(run, StatusOf(run))));
-        return Number(run, run.EndedAt!.Value, FirstOfEnd, events);
+        events.Add(("lifecycle", CreateLifecycleData(run, GetStatus(run))));
+        return AssignSequences(run, run.EndedAt!.Value, FirstEndEventIndex, events);
     }
 
     /// <summary>Returns the highest sequence number that the run's events can have, or null if the run is still active.</summary>
-    public static long? LastPlaceOf(TaskView run) => run.EndedAt is { } end ? PlaceOf(end, (int)PlacesPerMillisecond - 1) : null;
+    public static long? GetLastSequence(TaskView run) => run.EndedAt is { } end ? GetSequence(end, (int)SequencesPerMillisecond - 1) : null;
 
     /// <summary>Returns a run's status name as used in lifecycle events.</summary>
-    public static string StatusOf(TaskView run) =>
-        ProtocolRun.StatusOf(run) switch
+    public static string GetStatus(TaskView run) =>
+        ProtocolRunMapper.GetStatus(run) switch
         {
             "pending" => "running",
             "success" => "completed",
@@ -83,58 +83,58 @@ internal static class RunEvents
         };
 
     /// <summary>Returns the id of the agent that the run was sent to.</summary>
-    public static string AgentOf(TaskView run) => ProtocolRun.Of(run)["agent_id"]!.ToString();
+    public static string GetAgentId(TaskView run) => ProtocolRunMapper.ToJson(run)["agent_id"]!.ToString();
 
-    private static JsonObject Lifecycle(TaskView run, string status)
+    private static JsonObject CreateLifecycleData(TaskView run, string status)
     {
         var json = new JsonObject
         {
             ["event"] = status,
-            ["graphName"] = AgentOf(run),
-            ["graph_name"] = AgentOf(run),
+            ["graphName"] = GetAgentId(run),
+            ["graph_name"] = GetAgentId(run),
         };
         if (status == "failed")
         {
-            json["error"] = ProtocolRun.ErrorJson(run)["message"]!.DeepClone();
+            json["error"] = ProtocolRunMapper.ToErrorJson(run)["message"]!.DeepClone();
         }
 
         return json;
     }
 
     // The whole reply is sent as a single delta.
-    private static IEnumerable<JsonObject> Message(ChatMessage answer) =>
+    private static IEnumerable<JsonObject> CreateMessageEvents(ChatMessage reply) =>
         [
             new()
             {
                 ["event"] = "message-start",
                 ["role"] = "ai",
-                ["id"] = answer.Id,
+                ["id"] = reply.Id,
             },
             new()
             {
                 ["event"] = "content-block-start",
                 ["index"] = 0,
-                ["content"] = Text("text", ""),
+                ["content"] = CreateTextBlock("text", ""),
             },
             new()
             {
                 ["event"] = "content-block-delta",
                 ["index"] = 0,
-                ["delta"] = Text("text-delta", answer.Text),
+                ["delta"] = CreateTextBlock("text-delta", reply.Text),
             },
             new()
             {
                 ["event"] = "content-block-finish",
                 ["index"] = 0,
-                ["content"] = Text("text", answer.Text),
+                ["content"] = CreateTextBlock("text", reply.Text),
             },
             new() { ["event"] = "message-finish" },
         ];
 
-    private static JsonObject Text(string type, string text) => new() { ["type"] = type, ["text"] = text };
+    private static JsonObject CreateTextBlock(string type, string text) => new() { ["type"] = type, ["text"] = text };
 
-    private static IEnumerable<ThreadEvent> Number(TaskView run, DateTimeOffset at, int first, IEnumerable<(string Method, JsonObject Data)> events) =>
-        events.Select((e, i) => new ThreadEvent(e.Method, e.Data, $"{run.Id}-{first + i}", PlaceOf(at, first + i), at));
+    private static IEnumerable<ThreadEvent> AssignSequences(TaskView run, DateTimeOffset at, int first, IEnumerable<(string Method, JsonObject Data)> events) =>
+        events.Select((e, i) => new ThreadEvent(e.Method, e.Data, $"{run.Id}-{first + i}", GetSequence(at, first + i), at));
 
-    private static long PlaceOf(DateTimeOffset at, int index) => (at.ToUnixTimeMilliseconds() * PlacesPerMillisecond) + index;
+    private static long GetSequence(DateTimeOffset at, int index) => (at.ToUnixTimeMilliseconds() * SequencesPerMillisecond) + index;
 }

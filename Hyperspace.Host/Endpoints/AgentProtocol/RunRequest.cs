@@ -8,7 +8,7 @@ using Hyperspace.Host.Endpoints.A2a;
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>A client's request to start a run. The run becomes the same task that an A2A message with the same content would create.</summary>
-/// <param name="AgentId">The target agent: <see cref="Anybody"/>, a task type, or a specific agent as PEER/NAME.</param>
+/// <param name="AgentId">The target agent: <see cref="DefaultAgentId"/>, a task type, or a specific agent as PEER/NAME.</param>
 /// <param name="Messages">The input messages.</param>
 /// <param name="Data">Additional input data, or null if there is none.</param>
 /// <param name="Metadata">The client-defined metadata.</param>
@@ -16,26 +16,26 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Messages, JsonNode? Data, JsonObject Metadata, IReadOnlyList<string> StreamModes)
 {
     /// <summary>The id of the default agent, which routes a run to the best-matching agent.</summary>
-    public const string Anybody = "hyperspace";
+    public const string DefaultAgentId = "hyperspace";
 
     private const int MaxHistoryCharacters = 128 * 1024;
-    private static readonly string[] Modes = ["values", "updates", "messages", "messages-tuple", "custom"];
-    private static readonly string[] Unknown = ["command", "checkpoint", "checkpoint_id", "interrupt_before", "interrupt_after", "after_seconds", "webhook"];
+    private static readonly string[] SupportedStreamModes = ["values", "updates", "messages", "messages-tuple", "custom"];
+    private static readonly string[] UnsupportedFields = ["command", "checkpoint", "checkpoint_id", "interrupt_before", "interrupt_after", "after_seconds", "webhook"];
 
     /// <summary>The tool id of the target agent, or null if the request does not name a specific agent.</summary>
     public ToolId? Agent => AgentId.Contains('/', StringComparison.Ordinal) ? new ToolId(AgentId) : null;
 
     /// <summary>Parses the body of a run request.</summary>
-    /// <exception cref="ProtocolException">The request is invalid.</exception>
-    public static RunRequest Read(JsonElement body)
+    /// <exception cref="AgentProtocolException">The request is invalid.</exception>
+    public static RunRequest Parse(JsonElement body)
     {
-        if (Array.Find(Unknown, name => body.Member(name) is { ValueKind: not JsonValueKind.Null }) is { } unknown)
+        if (Array.Find(UnsupportedFields, name => body.FindMember(name) is { ValueKind: not JsonValueKind.Null }) is { } unknown)
         {
-            throw ProtocolException.Invalid($"'{unknown}' is not supported for runs. Remove it from the request.");
+            throw AgentProtocolException.Invalid($"'{unknown}' is not supported for runs. Remove it from the request.");
         }
 
-        var input = body.Member("input");
-        var messages = ChatMessage.ReadAll(body.Member("messages")) ?? ChatMessage.ReadAll(input?.Member("messages")) ?? [];
+        var input = body.FindMember("input");
+        var messages = ChatMessage.ParseList(body.FindMember("messages")) ?? ChatMessage.ParseList(input?.FindMember("messages")) ?? [];
         JsonNode? data = null;
         if (input is { ValueKind: JsonValueKind.String } text)
         {
@@ -49,32 +49,32 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
         }
 
         return messages.All(m => m.Text.Length == 0) && data is null
-            ? throw ProtocolException.Invalid("The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}.")
+            ? throw AgentProtocolException.Invalid("The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}.")
             : new RunRequest(
-                (body.Text("agent_id") ?? body.Text("assistant_id")) is { Length: > 0 } agent ? agent : Anybody,
+                (body.FindString("agent_id") ?? body.FindString("assistant_id")) is { Length: > 0 } agent ? agent : DefaultAgentId,
                 messages,
                 data,
-                body.Member("metadata") is { ValueKind: JsonValueKind.Object } metadata ? JsonObject.Create(metadata)! : [],
-                ModesOf(body.Member("stream_mode"))
+                body.FindMember("metadata") is { ValueKind: JsonValueKind.Object } metadata ? JsonObject.Create(metadata)! : [],
+                ParseStreamModes(body.FindMember("stream_mode"))
             );
     }
 
     /// <summary>Parses the requested stream modes. Defaults to "values".</summary>
-    /// <exception cref="ProtocolException">A stream mode is unknown.</exception>
-    public static IReadOnlyList<string> ModesOf(JsonElement? given)
+    /// <exception cref="AgentProtocolException">A stream mode is unknown.</exception>
+    public static IReadOnlyList<string> ParseStreamModes(JsonElement? given)
     {
-        string[] modes = given is { ValueKind: JsonValueKind.String } one ? [one.GetString()!] : [.. given.Items().Select(m => m.ToString())];
-        return Array.Find(modes, m => !Modes.Contains(m)) is { } unknown
-                ? throw ProtocolException.Invalid($"Unknown stream_mode '{unknown}'. Supported modes: {string.Join(", ", Modes)}.")
-            : modes.Length == 0 ? [Modes[0]]
+        string[] modes = given is { ValueKind: JsonValueKind.String } one ? [one.GetString()!] : [.. given.EnumerateItems().Select(m => m.ToString())];
+        return Array.Find(modes, m => !SupportedStreamModes.Contains(m)) is { } unknown
+                ? throw AgentProtocolException.Invalid($"Unknown stream_mode '{unknown}'. Supported modes: {string.Join(", ", SupportedStreamModes)}.")
+            : modes.Length == 0 ? [SupportedStreamModes[0]]
             : modes;
     }
 
     /// <summary>Converts the run request to a task submission.</summary>
     /// <param name="threadId">The thread id, which is used as the A2A context id.</param>
     /// <param name="earlier">The thread's existing messages.</param>
-    /// <param name="answered">The task whose input request this run responds to, or null if there is none.</param>
-    public SentMessage ToTask(string threadId, IReadOnlyList<ChatMessage> earlier, TaskView? answered)
+    /// <param name="awaitingInput">The task whose input request this run responds to, or null if there is none.</param>
+    public A2aTaskSubmission ToTask(string threadId, IReadOnlyList<ChatMessage> earlier, TaskView? awaitingInput)
     {
         var parts = new JsonArray([
             .. Messages.Select(m => new JsonObject
@@ -94,7 +94,7 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             metadata["budget"] = budget.DeepClone();
         }
 
-        if (Agent is null && AgentId != Anybody)
+        if (Agent is null && AgentId != DefaultAgentId)
         {
             metadata["taskType"] = AgentId;
         }
@@ -107,10 +107,10 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             ["parts"] = parts,
             ["metadata"] = metadata,
         };
-        var sent = SentMessage.Read(JsonSerializer.SerializeToElement(new JsonObject { ["message"] = message }), Agent, answered);
+        var sent = A2aTaskSubmission.Parse(JsonSerializer.SerializeToElement(new JsonObject { ["message"] = message }), Agent, awaitingInput);
 
         // A named agent, or an agent that requested input, tracks the conversation by its id and needs no history.
-        return Agent is null && answered is null && earlier.Count + Messages.Count > 1
+        return Agent is null && awaitingInput is null && earlier.Count + Messages.Count > 1
             ? sent with
             {
                 Request = sent.Request with { Input = WithHistory(earlier) },
@@ -120,8 +120,8 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
 
     private string WithHistory(IReadOnlyList<ChatMessage> earlier)
     {
-        var (all, room) = (new List<ChatMessage>(Messages), MaxHistoryCharacters);
-        foreach (var message in earlier.Reverse().TakeWhile(m => (room -= m.Text.Length) >= 0))
+        var (all, remaining) = (new List<ChatMessage>(Messages), MaxHistoryCharacters);
+        foreach (var message in earlier.Reverse().TakeWhile(m => (remaining -= m.Text.Length) >= 0))
         {
             all.Insert(0, message);
         }

@@ -45,7 +45,7 @@ internal sealed record ThreadEvent(string Method, JsonObject Data, string Id, lo
     }
 
     /// <summary>Returns whether the event is delivered on the given channel.</summary>
-    public bool IsOf(string channel) =>
+    public bool BelongsToChannel(string channel) =>
         Method switch
         {
             "input.requested" => channel == "input",
@@ -56,25 +56,25 @@ internal sealed record ThreadEvent(string Method, JsonObject Data, string Id, lo
 
 /// <summary>A filter that selects the thread events that a client subscribed to.</summary>
 /// <param name="Channels">The channels to include.</param>
-/// <param name="TakesRoot">Whether to include events of the thread's root agent. This peer has no events for subagents.</param>
+/// <param name="IncludesRoot">Whether to include events of the thread's root agent. This peer has no events for subagents.</param>
 /// <param name="Since">The sequence number after which events are included, or null to start with all events of the latest run.</param>
-internal sealed record EventFilter(IReadOnlyList<string> Channels, bool TakesRoot, long? Since)
+internal sealed record EventFilter(IReadOnlyList<string> Channels, bool IncludesRoot, long? Since)
 {
     /// <summary>Parses a filter from a request body.</summary>
-    /// <exception cref="ProtocolException">The request specifies no channel.</exception>
-    public static EventFilter Read(JsonElement body)
+    /// <exception cref="AgentProtocolException">The request specifies no channel.</exception>
+    public static EventFilter Parse(JsonElement body)
     {
-        var channels = body.Member("channels").Items().Select(c => c.ToString()).ToList();
-        var namespaces = body.Member("namespaces").Items().ToList();
+        var channels = body.FindMember("channels").EnumerateItems().Select(c => c.ToString()).ToList();
+        var namespaces = body.FindMember("namespaces").EnumerateItems().ToList();
         return channels.Count == 0
-            ? throw ProtocolException.Invalid("'channels' must list at least one channel, for example [\"messages\",\"values\",\"lifecycle\"].")
+            ? throw AgentProtocolException.Invalid("'channels' must list at least one channel, for example [\"messages\",\"values\",\"lifecycle\"].")
             : new EventFilter(
                 channels,
                 namespaces.Count == 0 || namespaces.Any(n => n is { ValueKind: JsonValueKind.Array } && n.GetArrayLength() == 0),
-                body.Member("since") is { ValueKind: JsonValueKind.Number } since && since.TryGetInt64(out var seq) ? seq : null
+                body.FindMember("since") is { ValueKind: JsonValueKind.Number } since && since.TryGetInt64(out var seq) ? seq : null
             );
     }
 
     /// <summary>Returns whether an event passes the filter.</summary>
-    public bool Takes(ThreadEvent happened) => TakesRoot && !(happened.Seq <= Since) && Channels.Any(happened.IsOf);
+    public bool Matches(ThreadEvent evt) => IncludesRoot && !(evt.Seq <= Since) && Channels.Any(evt.BelongsToChannel);
 }

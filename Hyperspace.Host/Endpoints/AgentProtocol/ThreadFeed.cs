@@ -12,71 +12,71 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <param name="tasks">The peer's tasks.</param>
 /// <param name="watch">The watcher that reports task changes.</param>
 /// <param name="time">The clock.</param>
-internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, ProtocolRuns runs, AgentTasks tasks, TaskWatch watch, TimeProvider time)
+internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, ProtocolRuns runs, A2aTaskService tasks, TaskStateWatcher watch, TimeProvider time)
 {
     /// <summary>Yields the events of a thread's runs in the same format as the stream of a single run.</summary>
-    public async IAsyncEnumerable<(string Event, JsonNode Data)> NewsAsync(string threadId, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<(string Event, JsonNode Data)> StreamRunsAsync(string threadId, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await foreach (var run in RunsAsync(threadId, null, cancellationToken))
+        await foreach (var run in WatchRunsAsync(threadId, null, cancellationToken))
         {
-            await foreach (var news in runs.StreamAsync(run, RunRequest.ModesOf(null), cancellationToken))
+            await foreach (var evt in runs.StreamAsync(run, RunRequest.ParseStreamModes(null), cancellationToken))
             {
-                yield return news;
+                yield return evt;
             }
         }
     }
 
     /// <summary>Yields the events of a thread's runs that match a filter.</summary>
-    public async IAsyncEnumerable<ThreadEvent> EventsAsync(string threadId, EventFilter wanted, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<ThreadEvent> StreamEventsAsync(string threadId, EventFilter filter, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await foreach (var happened in EventsAsync(threadId, wanted.Since, cancellationToken))
+        await foreach (var evt in StreamEventsAsync(threadId, filter.Since, cancellationToken))
         {
-            if (wanted.Takes(happened))
+            if (filter.Matches(evt))
             {
-                yield return happened;
+                yield return evt;
             }
         }
     }
 
-    private async IAsyncEnumerable<ThreadEvent> EventsAsync(string threadId, long? since, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<ThreadEvent> StreamEventsAsync(string threadId, long? since, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await foreach (var run in RunsAsync(threadId, since, cancellationToken))
+        await foreach (var run in WatchRunsAsync(threadId, since, cancellationToken))
         {
-            var before = await runs.BeforeAsync(run, cancellationToken);
-            foreach (var happened in RunEvents.Begun(run, before))
+            var before = await runs.GetStateBeforeAsync(run, cancellationToken);
+            foreach (var evt in RunEvents.CreateStartEvents(run, before))
             {
-                yield return happened;
+                yield return evt;
             }
 
-            string? said = null;
+            string? lastProgress = null;
             await foreach (var now in watch.WatchAsync(run.Id, cancellationToken))
             {
                 if (now.EndedAt is not null)
                 {
-                    foreach (var happened in RunEvents.Ended(now, before))
+                    foreach (var evt in RunEvents.CreateEndEvents(now, before))
                     {
-                        yield return happened;
+                        yield return evt;
                     }
                 }
-                else if (now.Steps.Select(s => s.Progress).LastOrDefault(p => p is not null) is { } progress && progress != said)
+                else if (now.Steps.Select(s => s.Progress).LastOrDefault(p => p is not null) is { } progress && progress != lastProgress)
                 {
-                    said = progress;
-                    yield return RunEvents.Said(now, progress, time.GetUtcNow());
+                    lastProgress = progress;
+                    yield return RunEvents.CreateProgressEvent(now, progress, time.GetUtcNow());
                 }
             }
         }
     }
 
     // Yields the latest run and every later run. With a sequence number, also yields earlier runs that have events after it.
-    private async IAsyncEnumerable<TaskView> RunsAsync(string threadId, long? since, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<TaskView> WatchRunsAsync(string threadId, long? since, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        HashSet<TaskId>? told = null;
+        HashSet<TaskId>? reported = null;
         while (store.Find(threadId) is { } thread)
         {
-            var next = tasks.NextAsync();
-            var all = await threads.RunsAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken);
-            told ??= [.. all.SkipLast(1).Where(run => since is null || RunEvents.LastPlaceOf(run) <= since).Select(run => run.Id)];
-            foreach (var run in all.Where(run => told.Add(run.Id)))
+            var next = tasks.WaitForNextTaskAsync();
+            var all = await threads.GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken);
+            reported ??= [.. all.SkipLast(1).Where(run => since is null || RunEvents.GetLastSequence(run) <= since).Select(run => run.Id)];
+            foreach (var run in all.Where(run => reported.Add(run.Id)))
             {
                 yield return run;
             }

@@ -19,18 +19,18 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
     public static ThreadState Empty { get; } = new([], ImmutableDictionary.Create<string, string>(StringComparer.Ordinal));
 
     /// <summary>Returns the state with a run's input messages appended.</summary>
-    public ThreadState Asked(TaskView run) => this with { Messages = Messages.AddRange(AskedBy(run)) };
+    public ThreadState WithInput(TaskView run) => this with { Messages = Messages.AddRange(GetInputMessages(run)) };
 
     /// <summary>Returns the state after a run. A run that did not complete leaves the state unchanged.</summary>
     public ThreadState After(TaskView run) =>
         run.Status == WorkStatus.Completed
-            ? Asked(run) is var asked && AnswerOf(run) is { } answer
-                ? asked.With([answer], DataOf(run))
-                : asked
+            ? WithInput(run) is var withInput && GetReply(run) is { } reply
+                ? withInput.Merge([reply], GetData(run))
+                : withInput
             : this;
 
     /// <summary>Merges messages and values into the state, replacing messages with the same id and values with the same name.</summary>
-    public ThreadState With(IEnumerable<ChatMessage> messages, JsonObject? values)
+    public ThreadState Merge(IEnumerable<ChatMessage> messages, JsonObject? values)
     {
         var (all, data) = (Messages, Values);
         foreach (var message in messages)
@@ -61,7 +61,7 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
     }
 
     /// <summary>Returns a run's reply as an assistant message, or null if the run has not completed.</summary>
-    public static ChatMessage? AnswerOf(TaskView run)
+    public static ChatMessage? GetReply(TaskView run)
     {
         if (run.Status != WorkStatus.Completed || run.Output is null)
         {
@@ -69,18 +69,18 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
         }
 
         var output = StrictJson.ParseNode(run.Output);
-        var text = AgentTask.QuestionOf(run)?.Text
+        var text = A2aTaskMapper.GetInputRequest(run)?.Text
             ?? (
                 output?.GetValueKind() == JsonValueKind.String ? output.GetValue<string>()
-                : run.Steps is [{ Progress: { } said }] ? said
+                : run.Steps is [{ Progress: { } progress }] ? progress
                 : run.Output
             );
         return new ChatMessage(run.Id.Value, "assistant", text);
     }
 
     /// <summary>Returns the structured data that a run produced, or null if there is none.</summary>
-    public static JsonObject? DataOf(TaskView run) =>
-        run.Output is null || AgentTask.QuestionOf(run) is not null
+    public static JsonObject? GetData(TaskView run) =>
+        run.Output is null || A2aTaskMapper.GetInputRequest(run) is not null
             ? null
             : StrictJson.ParseNode(run.Output) switch
             {
@@ -89,9 +89,9 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
                 _ => null,
             };
 
-    private static IEnumerable<ChatMessage> AskedBy(TaskView run)
+    private static IEnumerable<ChatMessage> GetInputMessages(TaskView run)
     {
-        if (AgentTask.MessageOf(run)?["parts"] is not JsonArray parts)
+        if (A2aTaskMapper.GetOriginalMessage(run)?["parts"] is not JsonArray parts)
         {
             // A long message is stored only in the task's input, where it follows the earlier messages.
             var text = StrictJson.ParseNode(run.Request.Input) switch
@@ -112,7 +112,7 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
                     var metadata = part["metadata"] as JsonObject;
                     return new ChatMessage(
                         metadata?["id"]?.ToString() ?? $"{run.Id}-{i}",
-                        ChatMessage.RoleOf(metadata?["role"]?.ToString()),
+                        ChatMessage.ParseRole(metadata?["role"]?.ToString()),
                         part["text"]!.ToString()
                     );
                 }

@@ -79,32 +79,32 @@ internal sealed partial class ThreadStore
     /// <param name="id">The thread's UUID, or null to generate one.</param>
     /// <param name="metadata">The client-defined metadata.</param>
     /// <param name="state">The thread's initial state.</param>
-    /// <exception cref="ProtocolException">The id is invalid or already in use, or the thread is too large.</exception>
+    /// <exception cref="AgentProtocolException">The id is invalid or already in use, or the thread is too large.</exception>
     public StoredThread Create(string? id, JsonObject metadata, ThreadState state)
     {
         var now = _time.GetUtcNow();
         if (id is not null && !Guid.TryParseExact(id, "D", out _))
         {
-            throw ProtocolException.Invalid($"Invalid thread id '{id}': expected a UUID. Omit the id to generate one.");
+            throw AgentProtocolException.Invalid($"Invalid thread id '{id}': expected a UUID. Omit the id to generate one.");
         }
 
         lock (_gate)
         {
             id = (id ?? Guid.CreateVersion7().ToString()).ToLowerInvariant();
             return _threads.ContainsKey(id)
-                ? throw ProtocolException.Conflict($"Thread '{id}' already exists. Pass \"if_exists\":\"do_nothing\" to get the existing thread.")
+                ? throw AgentProtocolException.Conflict($"Thread '{id}' already exists. Pass \"if_exists\":\"do_nothing\" to get the existing thread.")
                 : Save(new StoredThread(id, now, now, metadata, now, state.Messages, state.Values));
         }
     }
 
     /// <summary>Applies a change to a thread and sets its update time.</summary>
-    /// <exception cref="ProtocolException">The thread does not exist, or the change makes it too large.</exception>
-    public StoredThread Change(string id, Func<StoredThread, DateTimeOffset, StoredThread> change)
+    /// <exception cref="AgentProtocolException">The thread does not exist, or the change makes it too large.</exception>
+    public StoredThread Update(string id, Func<StoredThread, DateTimeOffset, StoredThread> change)
     {
         lock (_gate)
         {
             var now = _time.GetUtcNow();
-            return _threads.TryGetValue(id, out var thread) ? Save(change(thread, now) with { UpdatedAt = now }) : throw Missing(id);
+            return _threads.TryGetValue(id, out var thread) ? Save(change(thread, now) with { UpdatedAt = now }) : throw CreateNotFoundError(id);
         }
     }
 
@@ -115,7 +115,7 @@ internal sealed partial class ThreadStore
         {
             if (_threads.Remove(id))
             {
-                File.Delete(FileOf(id));
+                File.Delete(GetFilePath(id));
             }
         }
     }
@@ -126,7 +126,7 @@ internal sealed partial class ThreadStore
         lock (_gate)
         {
             _deletedRuns.Add(runId);
-            _deletedRuns.RemoveRange(0, Math.Max(0, _deletedRuns.Count - ThreadLimits.DeletedRuns));
+            _deletedRuns.RemoveRange(0, Math.Max(0, _deletedRuns.Count - ThreadLimits.MaxDeletedRuns));
             PrivateFiles.Write(_deletedFile, System.Text.Encoding.ASCII.GetBytes(string.Join('\n', _deletedRuns)));
         }
     }
@@ -141,8 +141,8 @@ internal sealed partial class ThreadStore
     }
 
     /// <summary>Creates the error for a thread that does not exist.</summary>
-    public static ProtocolException Missing(string id) =>
-        ProtocolException.NotFound($"Thread '{id}' not found. Create it with POST /threads, or pass \"if_not_exists\":\"create\" with the run.");
+    public static AgentProtocolException CreateNotFoundError(string id) =>
+        AgentProtocolException.NotFound($"Thread '{id}' not found. Create it with POST /threads, or pass \"if_not_exists\":\"create\" with the run.");
 
     private StoredThread? Read(string file)
     {
@@ -160,24 +160,24 @@ internal sealed partial class ThreadStore
     private StoredThread Save(StoredThread thread)
     {
         var bytes = JsonSerializer.SerializeToUtf8Bytes(thread);
-        if (bytes.Length > ThreadLimits.ThreadBytes)
+        if (bytes.Length > ThreadLimits.MaxThreadBytes)
         {
-            throw ProtocolException.Invalid($"The thread's data is {bytes.Length} bytes; the maximum is {ThreadLimits.ThreadBytes}. Put large data in the store instead.");
+            throw AgentProtocolException.Invalid($"The thread's data is {bytes.Length} bytes; the maximum is {ThreadLimits.MaxThreadBytes}. Put large data in the store instead.");
         }
 
-        PrivateFiles.Write(FileOf(thread.Id), bytes);
+        PrivateFiles.Write(GetFilePath(thread.Id), bytes);
         _threads[thread.Id] = thread;
-        if (_threads.Count > ThreadLimits.Threads)
+        if (_threads.Count > ThreadLimits.MaxThreads)
         {
             var oldest = _threads.Values.MinBy(t => t.UpdatedAt)!.Id;
             _threads.Remove(oldest);
-            File.Delete(FileOf(oldest));
+            File.Delete(GetFilePath(oldest));
         }
 
         return thread;
     }
 
-    private string FileOf(string id) => Path.Combine(_folder, id + Extension);
+    private string GetFilePath(string id) => Path.Combine(_folder, id + Extension);
 
     [LoggerMessage(LogLevel.Warning, "Skipping unreadable thread file {File}: {Reason}")]
     private partial void LogUnreadable(string file, string reason);

@@ -10,7 +10,7 @@ namespace Hyperspace.Host.Endpoints.Dashboard;
 
 /// <summary>
 /// Serves the dashboard at <c>/</c>. The static files contain no secrets and are served to any local browser. The data comes from <c>/ws</c>, which accepts a
-/// same-origin <see cref="DashboardAccess"/> session instead of the API token.
+/// same-origin <see cref="DashboardAuthenticator"/> session instead of the API token.
 /// </summary>
 internal static class DashboardEndpoint
 {
@@ -19,92 +19,92 @@ internal static class DashboardEndpoint
     /// </summary>
     public const string Protocol = "hyperspace";
 
-    private const string Entry = "/dashboard/session";
-    private const int MaxCode = 128;
-    private static readonly TimeSpan Immutable = TimeSpan.FromDays(365);
+    private const string LoginPath = "/dashboard/session";
+    private const int MaxCodeBytes = 128;
+    private static readonly TimeSpan AssetCacheDuration = TimeSpan.FromDays(365);
 
     /// <summary>
     /// Registers dashboard authentication. Sessions are valid only until the process exits, because an open page sends its credentials to the next process that
     /// listens on the port.
     /// </summary>
     public static IServiceCollection AddDashboard(this IServiceCollection services) =>
-        services.AddSingleton(s => new DashboardAccess(
-            System.Security.Cryptography.RandomNumberGenerator.GetBytes(DashboardAccess.SecretBytes),
+        services.AddSingleton(s => new DashboardAuthenticator(
+            System.Security.Cryptography.RandomNumberGenerator.GetBytes(DashboardAuthenticator.SecretBytes),
             s.GetRequiredService<TimeProvider>(),
             System.Security.Cryptography.RandomNumberGenerator.GetBytes
         ));
 
     public static void MapDashboard(this WebApplication app)
     {
-        string[] reading = [HttpMethods.Get, HttpMethods.Head];
-        app.MapMethods("/", reading, (HttpContext context, DashboardAccess access) => SendPageAsync(context, access));
-        app.MapMethods("/assets/{name}", reading, SendAssetAsync);
-        app.MapPost(Entry, EnterAsync);
+        string[] readMethods = [HttpMethods.Get, HttpMethods.Head];
+        app.MapMethods("/", readMethods, (HttpContext context, DashboardAuthenticator access) => SendPageAsync(context, access));
+        app.MapMethods("/assets/{name}", readMethods, SendAssetAsync);
+        app.MapPost(LoginPath, LoginAsync);
     }
 
     /// <summary>Returns whether a request is allowed without the token. This applies to the pages, their assets and the login code exchange.</summary>
-    public static bool IsOpen(HttpRequest request) =>
-        request.Path == "/" || request.Path.StartsWithSegments("/assets") || (request.Path == Entry && IsOwnOrigin(request));
+    public static bool AllowsAnonymous(HttpRequest request) =>
+        request.Path == "/" || request.Path.StartsWithSegments("/assets") || (request.Path == LoginPath && IsSameOrigin(request));
 
     /// <summary>
     /// Returns the session expiry time for a same-origin dashboard WebSocket request, or null if the request is not one or has no valid session.
     /// </summary>
-    public static DateTimeOffset? SocketEnd(HttpContext context)
+    public static DateTimeOffset? GetSocketSessionExpiry(HttpContext context)
     {
-        if (context.Request.Path != "/ws" || !context.WebSockets.IsWebSocketRequest || !IsOwnOrigin(context.Request))
+        if (context.Request.Path != "/ws" || !context.WebSockets.IsWebSocketRequest || !IsSameOrigin(context.Request))
         {
             return null;
         }
 
-        var access = context.RequestServices.GetRequiredService<DashboardAccess>();
-        var cookie = CookieOf(context.Request);
-        return context.WebSockets.WebSocketRequestedProtocols is [Protocol, var key] && access.Opens(cookie, key) ? access.EndOf(cookie) : null;
+        var access = context.RequestServices.GetRequiredService<DashboardAuthenticator>();
+        var cookie = GetCookie(context.Request);
+        return context.WebSockets.WebSocketRequestedProtocols is [Protocol, var key] && access.IsValidPageKey(cookie, key) ? access.GetExpiry(cookie) : null;
     }
 
     // Browsers treat other ports on this machine as the same site, but they are different origins.
-    private static bool IsOwnOrigin(HttpRequest request) => request.Headers.Origin.ToString() == $"{request.Scheme}://{request.Host}";
+    private static bool IsSameOrigin(HttpRequest request) => request.Headers.Origin.ToString() == $"{request.Scheme}://{request.Host}";
 
     // Cookies are shared across all ports of a host, so each peer uses its own cookie name.
-    private static string CookieName(HttpRequest request) => string.Create(CultureInfo.InvariantCulture, $"hyperspace-{request.Host.Port ?? 80}");
+    private static string GetCookieName(HttpRequest request) => string.Create(CultureInfo.InvariantCulture, $"hyperspace-{request.Host.Port ?? 80}");
 
-    private static string? CookieOf(HttpRequest request) => request.Cookies[CookieName(request)];
+    private static string? GetCookie(HttpRequest request) => request.Cookies[GetCookieName(request)];
 
-    private static async Task EnterAsync(HttpContext context, DashboardAccess access)
+    private static async Task LoginAsync(HttpContext context, DashboardAuthenticator access)
     {
-        var (body, refused) = await RequestBody.ReadAsync(context.Request, MaxCode, context.RequestAborted);
-        if (body is null || access.Enter(System.Text.Encoding.ASCII.GetString(body.GetBuffer(), 0, (int)body.Length)) is not { } session)
+        var (body, refused) = await RequestBody.ReadAsync(context.Request, MaxCodeBytes, context.RequestAborted);
+        if (body is null || access.RedeemCode(System.Text.Encoding.ASCII.GetString(body.GetBuffer(), 0, (int)body.Length)) is not { } session)
         {
             context.Response.StatusCode = (int)(body is null ? refused : HttpStatusCode.Forbidden);
             return;
         }
 
         context.Response.Cookies.Append(
-            CookieName(context.Request),
+            GetCookieName(context.Request),
             session.Cookie,
             new CookieOptions
             {
                 HttpOnly = true,
                 SameSite = SameSiteMode.Strict,
                 Path = "/",
-                Expires = session.End,
+                Expires = session.ExpiresAt,
             }
         );
         context.Response.Headers.CacheControl = "no-store";
         await context.Response.WriteAsync(session.PageKey, context.RequestAborted);
     }
 
-    private static Task SendPageAsync(HttpContext context, DashboardAccess access)
+    private static Task SendPageAsync(HttpContext context, DashboardAuthenticator access)
     {
-        var isIn = access.EndOf(CookieOf(context.Request)) is not null;
+        var isAuthenticated = access.GetExpiry(GetCookie(context.Request)) is not null;
         var headers = context.Response.Headers;
-        context.Response.StatusCode = (int)(isIn ? HttpStatusCode.OK : HttpStatusCode.Unauthorized);
+        context.Response.StatusCode = (int)(isAuthenticated ? HttpStatusCode.OK : HttpStatusCode.Unauthorized);
         headers.CacheControl = "no-store";
         headers.ContentSecurityPolicy =
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
             + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
         headers["Referrer-Policy"] = "no-referrer";
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
-        return SendAsync(context, isIn ? DashboardFiles.Page : DashboardFiles.Locked);
+        return SendAsync(context, isAuthenticated ? DashboardFiles.Page : DashboardFiles.Locked);
     }
 
     private static Task SendAssetAsync(HttpContext context)
@@ -115,7 +115,7 @@ internal static class DashboardEndpoint
             return Task.CompletedTask;
         }
 
-        context.Response.Headers.CacheControl = string.Create(CultureInfo.InvariantCulture, $"public, max-age={Immutable.TotalSeconds}, immutable");
+        context.Response.Headers.CacheControl = string.Create(CultureInfo.InvariantCulture, $"public, max-age={AssetCacheDuration.TotalSeconds}, immutable");
         return SendAsync(context, file);
     }
 
@@ -123,7 +123,7 @@ internal static class DashboardEndpoint
     {
         context.Response.Headers.XContentTypeOptions = "nosniff";
         context.Response.Headers["Cross-Origin-Resource-Policy"] = "same-origin";
-        (context.Response.ContentType, context.Response.ContentLength) = (file.Type, file.Bytes.Length);
+        (context.Response.ContentType, context.Response.ContentLength) = (file.ContentType, file.Bytes.Length);
         if (!HttpMethods.IsHead(context.Request.Method))
         {
             await context.Response.Body.WriteAsync(file.Bytes, context.RequestAborted);

@@ -3,9 +3,9 @@ using System.Collections.Frozen;
 namespace Hyperspace.Host.Endpoints.Dashboard;
 
 /// <summary>A static file of the dashboard.</summary>
-/// <param name="Type">The file's media type.</param>
+/// <param name="ContentType">The file's media type.</param>
 /// <param name="Bytes">The file's content.</param>
-internal sealed record DashboardFile(string Type, byte[] Bytes);
+internal sealed record DashboardFile(string ContentType, byte[] Bytes);
 
 /// <summary>
 /// The dashboard's static files, embedded in this assembly. They are built from the <c>dashboard</c> folder by <c>dotnet fsi build.fsx -- dashboard</c>.
@@ -19,7 +19,7 @@ internal static class DashboardFiles
         .Assembly.GetManifestResourceNames()
         .Select(name => (Resource: name, Path: name.Replace('\\', '/')))
         .Where(file => file.Path.StartsWith(Prefix, StringComparison.Ordinal))
-        .ToFrozenDictionary(file => "/" + file.Path[Prefix.Length..], file => new DashboardFile(TypeOf(file.Path), Read(file.Resource)));
+        .ToFrozenDictionary(file => "/" + file.Path[Prefix.Length..], file => new DashboardFile(GetContentType(file.Path), Read(file.Resource)));
 
     /// <summary>The page for an authenticated browser.</summary>
     public static DashboardFile Page => Files["/index.html"];
@@ -38,7 +38,7 @@ internal static class DashboardFiles
         return bytes;
     }
 
-    private static string TypeOf(string path) =>
+    private static string GetContentType(string path) =>
         Path.GetExtension(path) switch
         {
             ".html" => "text/html; charset=utf-8",

@@ -16,13 +16,13 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
 {
     /// <summary>The maximum number of cached tools, and of cached idempotency keys, per run.</summary>
-    private const int MaxRemembered = 256;
+    private const int MaxCachedEntries = 256;
 
     private readonly SemaphoreSlim _gate = new(1);
-    private readonly ConcurrentDictionary<string, Tool> _shown = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, string> _keys = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Tool> _discoveredTools = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _idempotencyKeys = new(StringComparer.Ordinal);
     private string? _sessionId;
-    private int _number;
+    private int _sessionNumber;
 
     /// <summary>The run ID.</summary>
     public string Id => id;
@@ -37,12 +37,12 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
     public (string TaskType, string ContextId)? Context { get; set; }
 
     /// <summary>Returns the session ID of the current task, beginning a session if necessary.</summary>
-    public async Task<string> SessionAsync(CancellationToken cancellationToken)
+    public async Task<string> GetSessionIdAsync(CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken);
         try
         {
-            return _sessionId ??= await FindOrBeginAsync(cancellationToken);
+            return _sessionId ??= await FindOrBeginSessionAsync(cancellationToken);
         }
         finally
         {
@@ -69,60 +69,60 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
     }
 
     /// <summary>Caches a tool that was returned to the agent, so that the agent can refer to it by name without the provider.</summary>
-    public void Show(Tool tool)
+    public void AddDiscoveredTool(Tool tool)
     {
-        if (_shown.Count >= MaxRemembered)
+        if (_discoveredTools.Count >= MaxCachedEntries)
         {
-            _shown.Clear();
+            _discoveredTools.Clear();
         }
 
-        _shown[tool.Id] = tool;
+        _discoveredTools[tool.Id] = tool;
     }
 
     /// <summary>Returns the cached tools with the specified name or ID.</summary>
-    public IReadOnlyList<Tool> Shown(string nameOrId) => [.. _shown.Values.Where(t => t.Id == nameOrId || t.Name == nameOrId)];
+    public IReadOnlyList<Tool> FindDiscoveredTools(string nameOrId) => [.. _discoveredTools.Values.Where(t => t.Id == nameOrId || t.Name == nameOrId)];
 
     /// <summary>
     /// Returns the stored idempotency key of a call, or null if there is none. A key is stored while a call may be repeated: after the client canceled it, or
     /// while its result has more parts.
     /// </summary>
-    public string? KeyOf(string call) => _keys.GetValueOrDefault(call);
+    public string? GetIdempotencyKey(string call) => _idempotencyKeys.GetValueOrDefault(call);
 
     /// <summary>Stores the idempotency key of a call, for reuse when the call is repeated.</summary>
-    public void KeepKey(string call, string key)
+    public void StoreIdempotencyKey(string call, string key)
     {
-        if (_keys.Count >= MaxRemembered)
+        if (_idempotencyKeys.Count >= MaxCachedEntries)
         {
-            _keys.Clear();
+            _idempotencyKeys.Clear();
         }
 
-        _keys[call] = key;
+        _idempotencyKeys[call] = key;
     }
 
     /// <summary>Removes the idempotency key of a call, so that the next identical call is executed as a new call.</summary>
-    public void ForgetKey(string call) => _keys.TryRemove(call, out _);
+    public void RemoveIdempotencyKey(string call) => _idempotencyKeys.TryRemove(call, out _);
 
-    private async Task<string> FindOrBeginAsync(CancellationToken cancellationToken)
+    private async Task<string> FindOrBeginSessionAsync(CancellationToken cancellationToken)
     {
-        var last = await FindLastAsync(cancellationToken);
+        var last = await FindLastSessionAsync(cancellationToken);
         if (last is { Status: "active" })
         {
             return last.Id;
         }
 
         var terms = new BudgetTerms(last?.Budget.Remaining ?? budget);
-        return (await api.CallAsync(new StateBegin(terms, "mcp", IdempotencyKey: KeyOf(++_number)), cancellationToken)).Id;
+        return (await api.CallAsync(new StateBegin(terms, "mcp", IdempotencyKey: GetIdempotencyKey(++_sessionNumber)), cancellationToken)).Id;
     }
 
     /// <summary>Finds the run's newest session. Uses exponential search, because a run may have many sessions.</summary>
-    private async Task<Session?> FindLastAsync(CancellationToken cancellationToken)
+    private async Task<Session?> FindLastSessionAsync(CancellationToken cancellationToken)
     {
         Session? last = null;
         for (var step = 1; step > 0; )
         {
-            if (await FindAsync(_number + step, cancellationToken) is { } found)
+            if (await FindSessionAsync(_sessionNumber + step, cancellationToken) is { } found)
             {
-                (last, _number, step) = (found, _number + step, step * 2);
+                (last, _sessionNumber, step) = (found, _sessionNumber + step, step * 2);
             }
             else
             {
@@ -130,14 +130,14 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
             }
         }
 
-        return last ?? (_number == 0 ? null : await FindAsync(_number, cancellationToken));
+        return last ?? (_sessionNumber == 0 ? null : await FindSessionAsync(_sessionNumber, cancellationToken));
     }
 
-    private async Task<Session?> FindAsync(int number, CancellationToken cancellationToken)
+    private async Task<Session?> FindSessionAsync(int number, CancellationToken cancellationToken)
     {
         try
         {
-            return await api.CallAsync(new StateGet(StateMethods.SessionIdOf(KeyOf(number))), cancellationToken);
+            return await api.CallAsync(new StateGet(StateMethods.DeriveSessionId(GetIdempotencyKey(number))), cancellationToken);
         }
         catch (HyperspaceException e) when (e.Code == ErrorCodes.SessionNotFound)
         {
@@ -145,5 +145,5 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
         }
     }
 
-    private string KeyOf(int number) => FormattableString.Invariant($"mcp/{id}/{budget}/{number}");
+    private string GetIdempotencyKey(int number) => FormattableString.Invariant($"mcp/{id}/{budget}/{number}");
 }

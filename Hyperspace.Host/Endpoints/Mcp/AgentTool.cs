@@ -38,12 +38,12 @@ internal abstract class AgentTool : McpServerTool
 
     /// <inheritdoc/>
     public override async ValueTask<CallToolResult> InvokeAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken = default) =>
-        await AnswerAsync(request, CallAsync, cancellationToken);
+        await ExecuteAsync(request, CallAsync, cancellationToken);
 
     /// <summary>Executes a call in its run and converts exceptions to error results.</summary>
-    protected async Task<CallToolResult> AnswerAsync(
+    protected async Task<CallToolResult> ExecuteAsync(
         RequestContext<CallToolRequestParams> request,
-        Func<AgentRun, JsonElement, CancellationToken, Task<CallToolResult>> carryOut,
+        Func<AgentRun, JsonElement, CancellationToken, Task<CallToolResult>> execute,
         CancellationToken cancellationToken
     )
     {
@@ -52,31 +52,31 @@ internal abstract class AgentTool : McpServerTool
             $"tools/call {ProtocolTool.Name}"
         );
         var arguments = new Dictionary<string, JsonElement>(request.Params?.Arguments ?? new Dictionary<string, JsonElement>(), StringComparer.Ordinal);
-        var given =
-            Caller.RunId is null && arguments.Remove(RunArgument, out var named) && named.ValueKind == JsonValueKind.String ? named.GetString() : Caller.RunId;
-        var run = Caller.Runs.Get(given is { Length: > 0 and <= AgentRuns.MaxIdCharacters } ? given : AgentRuns.NewId(), Caller.Budget);
+        var runId =
+            Caller.RunId is null && arguments.Remove(RunArgument, out var runArgument) && runArgument.ValueKind == JsonValueKind.String ? runArgument.GetString() : Caller.RunId;
+        var run = Caller.Runs.GetOrCreate(runId is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } ? runId : AgentRunCache.NewId(), Caller.Budget);
         CallToolResult result;
         try
         {
-            var call = carryOut(run, JsonSerializer.SerializeToElement(arguments), cancellationToken);
-            result = await CallProgress.TellAsync(request, call, ct => ProgressAsync(run, ct), cancellationToken);
+            var call = execute(run, JsonSerializer.SerializeToElement(arguments), cancellationToken);
+            result = await CallProgress.ReportUntilCompleteAsync(request, call, ct => GetProgressMessageAsync(run, ct), cancellationToken);
         }
         catch (HyperspaceException e)
         {
-            result = Failed(e.Code is null ? e.Message : $"{e.Code}: {e.Message}");
+            result = ErrorResult(e.Code is null ? e.Message : $"{e.Code}: {e.Message}");
         }
         catch (JsonRpcException e)
         {
-            result = Failed(e.Message);
+            result = ErrorResult(e.Message);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
             // Last-resort handler: log the full exception, but do not expose its details to the client.
             request.Services!.GetRequiredService<ILogger<AgentTool>>().LogError(e, "Unhandled exception in an MCP tool.");
-            result = Failed("The call failed with an internal error. See the peer's log for details.");
+            result = ErrorResult("The call failed with an internal error. See the peer's log for details.");
         }
 
-        if (given is null)
+        if (runId is null)
         {
             result.Content.Add(
                 new TextContentBlock { Text = $"Pass \"run\": \"{run.Id}\" in later calls, so that they share one budget and are recorded together." }
@@ -92,7 +92,7 @@ internal abstract class AgentTool : McpServerTool
     protected abstract Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken);
 
     /// <summary>Returns the progress message for a long-running call. Each tool instance serves a single request.</summary>
-    protected virtual Task<string> ProgressAsync(AgentRun run, CancellationToken cancellationToken) => Task.FromResult("The call is in progress.");
+    protected virtual Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) => Task.FromResult("The call is in progress.");
 
     /// <summary>Creates the tool definition that clients see.</summary>
     /// <param name="name">The tool name, in lowercase letters and underscores.</param>
@@ -109,25 +109,25 @@ internal abstract class AgentTool : McpServerTool
         };
 
     /// <summary>Deserializes the arguments into a record. An invalid argument causes an error that names the argument.</summary>
-    protected static TArguments Read<TArguments>(JsonElement arguments)
+    protected static TArguments ReadArguments<TArguments>(JsonElement arguments)
     {
-        var record = ApiRecord.Of(typeof(TArguments));
-        return (TArguments)RequestReader.Read(record, AsMeant(record, arguments));
+        var record = ApiRecord.For(typeof(TArguments));
+        return (TArguments)RequestReader.Read(record, CoerceArguments(record, arguments));
     }
 
     /// <summary>Creates a successful text result.</summary>
-    protected static CallToolResult Said(string text) => new() { Content = [new TextContentBlock { Text = text }] };
+    protected static CallToolResult TextResult(string text) => new() { Content = [new TextContentBlock { Text = text }] };
 
     /// <summary>Creates an error result with a message that the model can act on.</summary>
-    protected static CallToolResult Failed(string why) => new() { Content = [new TextContentBlock { Text = why }], IsError = true };
+    protected static CallToolResult ErrorResult(string message) => new() { Content = [new TextContentBlock { Text = message }], IsError = true };
 
     /// <summary>Corrects two common model mistakes: a number passed as a string, and a single string passed instead of an array.</summary>
-    private static JsonElement AsMeant(ApiRecord record, JsonElement arguments)
+    private static JsonElement CoerceArguments(ApiRecord record, JsonElement arguments)
     {
-        var meant = JsonObject.Create(arguments)!;
+        var coerced = JsonObject.Create(arguments)!;
         foreach (var member in record.Members)
         {
-            if (meant[member.Name] is not JsonValue value || value.GetValueKind() != JsonValueKind.String)
+            if (coerced[member.Name] is not JsonValue value || value.GetValueKind() != JsonValueKind.String)
             {
                 continue;
             }
@@ -135,15 +135,15 @@ internal abstract class AgentTool : McpServerTool
             var text = value.GetValue<string>();
             if (member.Type == typeof(IReadOnlyList<string>))
             {
-                meant[member.Name] = new JsonArray(text);
+                coerced[member.Name] = new JsonArray(text);
             }
             else if (member.Type != typeof(string) && decimal.TryParse(text, NumberStyles.Number, CultureInfo.InvariantCulture, out var number))
             {
-                meant[member.Name] = number;
+                coerced[member.Name] = number;
             }
         }
 
-        return JsonSerializer.SerializeToElement(meant);
+        return JsonSerializer.SerializeToElement(coerced);
     }
 
     private static Tool WithRunArgument(Tool definition)

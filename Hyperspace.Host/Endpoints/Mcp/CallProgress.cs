@@ -13,12 +13,12 @@ internal static class CallProgress
     /// <summary>Waits for a call's result and sends a progress notification every three seconds until then.</summary>
     /// <param name="request">The MCP request.</param>
     /// <param name="call">The task that produces the call's result.</param>
-    /// <param name="say">A function that returns the current progress message.</param>
+    /// <param name="getMessage">A function that returns the current progress message.</param>
     /// <param name="cancellationToken">A token that is canceled when the client cancels the call.</param>
-    public static async Task<CallToolResult> TellAsync(
+    public static async Task<CallToolResult> ReportUntilCompleteAsync(
         RequestContext<CallToolRequestParams> request,
         Task<CallToolResult> call,
-        Func<CancellationToken, Task<string>> say,
+        Func<CancellationToken, Task<string>> getMessage,
         CancellationToken cancellationToken
     )
     {
@@ -35,18 +35,18 @@ internal static class CallProgress
             }
 
             // The duration is unknown, so report the elapsed seconds without a total.
-            var value = new ProgressNotificationValue { Progress = (float)seconds, Message = await MessageAsync(say, cancellationToken) };
+            var value = new ProgressNotificationValue { Progress = (float)seconds, Message = await TryGetMessageAsync(getMessage, cancellationToken) };
             await request.Server.NotifyProgressAsync(token, value, cancellationToken: cancellationToken);
         }
 
         return await call;
     }
 
-    private static async Task<string?> MessageAsync(Func<CancellationToken, Task<string>> say, CancellationToken cancellationToken)
+    private static async Task<string?> TryGetMessageAsync(Func<CancellationToken, Task<string>> getMessage, CancellationToken cancellationToken)
     {
         try
         {
-            return await say(cancellationToken);
+            return await getMessage(cancellationToken);
         }
         catch (HyperspaceException)
         {

@@ -32,41 +32,41 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         isReadOnly: false
     );
 
-    private string _called = "";
+    private string _toolId = "";
 
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        var asked = Read<Arguments>(arguments);
-        var (toolId, tool) = await FindAsync(run, asked.Tool, cancellationToken);
-        _called = toolId;
-        var parameters = asked.Parameters is { ValueKind: JsonValueKind.String } text ? Parse(text.GetString()!) : asked.Parameters ?? JsonElement.Parse("{}");
+        var args = ReadArguments<Arguments>(arguments);
+        var (toolId, tool) = await ResolveToolAsync(run, args.Tool, cancellationToken);
+        _toolId = toolId;
+        var parameters = args.Parameters is { ValueKind: JsonValueKind.String } text ? ParseArguments(text.GetString()!) : args.Parameters ?? JsonElement.Parse("{}");
         if (tool is { PerTokens: > 0 })
         {
             return await StreamAsync(run, toolId, parameters, cancellationToken);
         }
 
-        return await CallAsync(run, toolId, parameters, asked.Part, cancellationToken);
+        return await CallAsync(run, toolId, parameters, args.Part, cancellationToken);
     }
 
     /// <summary>Calls a tool by its ID.</summary>
     /// <param name="run">The run that the call belongs to.</param>
     /// <param name="toolId">The tool ID, in the form PEER/NAME.</param>
     /// <param name="parameters">The tool's arguments.</param>
-    /// <param name="wanted">The one-based part of a long result to return.</param>
+    /// <param name="requestedPart">The one-based part of a long result to return.</param>
     /// <param name="cancellationToken">A token that is canceled when the client cancels the call.</param>
-    public async Task<CallToolResult> CallAsync(AgentRun run, string toolId, JsonElement parameters, int wanted, CancellationToken cancellationToken)
+    public async Task<CallToolResult> CallAsync(AgentRun run, string toolId, JsonElement parameters, int requestedPart, CancellationToken cancellationToken)
     {
         var call = $"{toolId} {parameters.GetRawText()}";
-        var known = run.KeyOf(call);
-        if (wanted > 1 && known is null)
+        var storedKey = run.GetIdempotencyKey(call);
+        if (requestedPart > 1 && storedKey is null)
         {
-            return Failed("There is no earlier result to continue. Make the call without 'part' first.");
+            return ErrorResult("There is no earlier result to continue. Make the call without 'part' first.");
         }
 
-        var key = known ?? Caller.CallId ?? Guid.CreateVersion7().ToString("N");
-        run.KeepKey(call, key);
-        var session = await run.SessionAsync(cancellationToken);
+        var key = storedKey ?? Caller.CallId ?? Guid.CreateVersion7().ToString("N");
+        run.StoreIdempotencyKey(call, key);
+        var session = await run.GetSessionIdAsync(cancellationToken);
         ToolResult result;
         try
         {
@@ -81,26 +81,26 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             // same key.
             if (e.Code is ErrorCodes.AlreadyServed or ErrorCodes.Conflict or ErrorCodes.SessionEnded)
             {
-                run.ForgetKey(call);
+                run.RemoveIdempotencyKey(call);
             }
 
-            throw Advise(e);
+            throw ToAgentError(e);
         }
 
-        var parts = AnswerText.Parts(result.Ok ? result.Content : result.Error ?? "The tool failed without an error message.");
-        var part = Math.Clamp(wanted, 1, parts.Count);
+        var parts = McpResultSplitter.Split(result.Ok ? result.Content : result.Error ?? "The tool failed without an error message.");
+        var part = Math.Clamp(requestedPart, 1, parts.Count);
 
         // A paid failure may be a response that was lost in transit. Keep the key, so that repeating the call requests that response once more.
-        var mayBeLost = known is null && !result.Ok && result.Cost > 0;
+        var mayBeLost = storedKey is null && !result.Ok && result.Cost > 0;
         if (part == parts.Count && !mayBeLost)
         {
-            run.ForgetKey(call);
+            run.RemoveIdempotencyKey(call);
         }
 
-        var answer = result.Ok ? Said(parts[part - 1]) : Failed(parts[part - 1]);
+        var response = result.Ok ? TextResult(parts[part - 1]) : ErrorResult(parts[part - 1]);
         if (part < parts.Count)
         {
-            answer.Content.Add(
+            response.Content.Add(
                 new TextContentBlock
                 {
                     Text = $"Part {part} of {parts.Count}. To get the next part, repeat the call with \"part\": {part + 1}. The tool is not run or paid again.",
@@ -110,84 +110,84 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 
         foreach (var block in result.Blocks.Where(b => part == 1 && b.GetProperty("type").GetString() != "text"))
         {
-            answer.Content.Add(block.Deserialize<ContentBlock>(McpJsonUtilities.DefaultOptions)!);
+            response.Content.Add(block.Deserialize<ContentBlock>(McpJsonUtilities.DefaultOptions)!);
         }
 
-        return answer;
+        return response;
     }
 
     /// <summary>
     /// Returns the progress message for a tool call. This peer's long-running operations are reported only for its local tools, because remote tools do not
     /// wait for them.
     /// </summary>
-    public static async Task<string> DoingAsync(AgentRun run, string toolId, CancellationToken cancellationToken)
+    public static async Task<string> DescribeProgressAsync(AgentRun run, string toolId, CancellationToken cancellationToken)
     {
         var peer = await run.Api.CallAsync(new NodeInfo(), cancellationToken);
         return toolId.StartsWith(peer.PeerId + "/", StringComparison.Ordinal) && peer.Underway.Count > 0
-            ? Underway.InWords(peer.Underway)
+            ? LongRunningWork.Format(peer.Underway)
             : $"Running '{toolId[(toolId.IndexOf('/', StringComparison.Ordinal) + 1)..]}'.";
     }
 
     /// <inheritdoc/>
-    protected override Task<string> ProgressAsync(AgentRun run, CancellationToken cancellationToken) => DoingAsync(run, _called, cancellationToken);
+    protected override Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) => DescribeProgressAsync(run, _toolId, cancellationToken);
 
     private async Task<CallToolResult> StreamAsync(AgentRun run, string toolId, JsonElement parameters, CancellationToken cancellationToken)
     {
-        var session = await run.SessionAsync(cancellationToken);
-        var left = (await run.Api.CallAsync(new StateGet(session), cancellationToken)).Budget.Remaining;
-        var result = await run.Api.CallAsync(new ToolStream(toolId, session, left, parameters), cancellationToken);
+        var session = await run.GetSessionIdAsync(cancellationToken);
+        var remaining = (await run.Api.CallAsync(new StateGet(session), cancellationToken)).Budget.Remaining;
+        var result = await run.Api.CallAsync(new ToolStream(toolId, session, remaining, parameters), cancellationToken);
         if (!result.Ok)
         {
-            return Failed(result.Error ?? "The stream was interrupted.");
+            return ErrorResult(result.Error ?? "The stream was interrupted.");
         }
 
-        var parts = AnswerText.Parts(result.Content ?? "");
-        return Said(parts.Count == 1 ? parts[0] : $"{parts[0]}\n[truncated: a streamed result has no further parts; request less output from the tool]");
+        var parts = McpResultSplitter.Split(result.Content ?? "");
+        return TextResult(parts.Count == 1 ? parts[0] : $"{parts[0]}\n[truncated: a streamed result has no further parts; request less output from the tool]");
     }
 
     /// <summary>Resolves a tool ID or a bare tool name to a tool ID.</summary>
-    private static async Task<(string Id, Client.Api.Tool? Tool)> FindAsync(AgentRun run, string nameOrId, CancellationToken cancellationToken)
+    private static async Task<(string Id, Client.Api.Tool? Tool)> ResolveToolAsync(AgentRun run, string nameOrId, CancellationToken cancellationToken)
     {
-        var named = run.Shown(nameOrId);
-        if (named.Count == 0 && !nameOrId.Contains('/', StringComparison.Ordinal))
+        var matches = run.FindDiscoveredTools(nameOrId);
+        if (matches.Count == 0 && !nameOrId.Contains('/', StringComparison.Ordinal))
         {
             // The model may know the name from a playbook, or from before the peer restarted.
             var found = (await run.Api.CallAsync(new ToolDiscover(nameOrId), cancellationToken)).List!;
-            named = [.. found.Where(t => t.Name == nameOrId)];
+            matches = [.. found.Where(t => t.Name == nameOrId)];
         }
 
-        return named switch
+        return matches switch
         {
             [var only] => (only.Id, only),
             [] when nameOrId.Contains('/', StringComparison.Ordinal) => (nameOrId, null),
             [] => throw new HyperspaceException($"Tool '{nameOrId}' not found. Call find_tools and pass the ID that follows \"tool:\"."),
             _ => throw new HyperspaceException(
                 $"The tool name '{nameOrId}' is ambiguous. Pass one of these IDs: "
-                    + $"{string.Join(", ", named.Select(t => $"{t.Id} ({t.Price} {t.Currency})"))}."
+                    + $"{string.Join(", ", matches.Select(t => $"{t.Id} ({t.Price} {t.Currency})"))}."
             ),
         };
     }
 
     /// <summary>Rewrites an error with a remedy that an MCP agent can follow. The peer's own messages are written for API callers.</summary>
-    private static HyperspaceException Advise(HyperspaceException refused) =>
-        refused.Code switch
+    private static HyperspaceException ToAgentError(HyperspaceException error) =>
+        error.Code switch
         {
             ErrorCodes.PriceChanged or ErrorCodes.PaymentRequired => new HyperspaceException(
                 "The tool's current price differs from the quoted price. Nothing was paid. "
                     + "Call find_tools to get the current price, then call the tool again.",
-                refused.Code,
-                refused
+                error.Code,
+                error
             ),
             ErrorCodes.BudgetExceeded => new HyperspaceException(
                 "The tool's price exceeds this run's remaining budget. Nothing was paid. "
                     + "Use a cheaper tool, or ask the user to raise the budget with 'hyperspace mcp --budget'.",
-                refused.Code,
-                refused
+                error.Code,
+                error
             ),
-            _ => refused,
+            _ => error,
         };
 
-    private static JsonElement Parse(string text)
+    private static JsonElement ParseArguments(string text)
     {
         try
         {

@@ -25,35 +25,35 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        var asked = Read<Arguments>(arguments);
-        var discover = new ToolDiscover(asked.Task, MaxPrice: asked.MaxPrice, Limit: Math.Clamp(asked.Limit, 1, 20), Explain: true);
+        var args = ReadArguments<Arguments>(arguments);
+        var discover = new ToolDiscover(args.Task, MaxPrice: args.MaxPrice, Limit: Math.Clamp(args.Limit, 1, 20), Explain: true);
         var found = (await run.Api.CallAsync(discover, cancellationToken)).Record!;
-        run.Task ??= asked.Task;
+        run.Task ??= args.Task;
         if (found.Tools.Count == 0)
         {
-            return Said($"No matching tools found. {found.Reason}");
+            return TextResult($"No matching tools found. {found.Reason}");
         }
 
-        var answer = new StringBuilder();
+        var output = new StringBuilder();
         foreach (var tool in found.Tools)
         {
-            run.Show(tool);
+            run.AddDiscoveredTool(tool);
             var text = Describe(tool);
-            if (answer.Length > 0 && AnswerText.IsTooLong(answer.ToString() + text))
+            if (output.Length > 0 && McpResultSplitter.IsTooLong(output.ToString() + text))
             {
                 break;
             }
 
-            answer.AppendLine(text);
+            output.AppendLine(text);
         }
 
-        return Said(answer.ToString().TrimEnd());
+        return TextResult(output.ToString().TrimEnd());
     }
 
     private static string Describe(Client.Api.Tool tool)
     {
         return $"""
-            {tool.Name} ({PinnedTool.PriceOf(tool)})
+            {tool.Name} ({PinnedTool.FormatPrice(tool)})
               tool: {tool.Id}
               {Truncation.ToLength(tool.Description, 600)}
               arguments: {Truncation.ToLength(tool.InputSchema?.GetRawText() ?? "{}", 6000)}

@@ -39,14 +39,14 @@ internal static class McpEndpoint
     public static IServiceCollection AddMcpEndpoint(this IServiceCollection services)
     {
         services.AddSingleton<IHyperspaceApi>(s => new InProcessApi(s.GetRequiredService<JsonRpcDispatcher>()));
-        services.AddSingleton<AgentRuns>();
-        services.AddSingleton<Pins>();
-        services.AddSingleton<Playbooks>();
+        services.AddSingleton<AgentRunCache>();
+        services.AddSingleton<PinnedToolResolver>();
+        services.AddSingleton<PlaybookPrompts>();
         services
             .AddMcpServer(options =>
             {
                 options.ServerInfo = new Implementation { Name = "hyperspace", Version = ProductVersion.Current };
-                options.ServerInstructions = McpGreeting.Instructions;
+                options.ServerInstructions = McpHandshake.Instructions;
             })
             .WithHttpTransport(http =>
             {
@@ -67,20 +67,20 @@ internal static class McpEndpoint
     {
         var services = context.RequestServices;
         var caller = new AgentCaller(
-            services.GetRequiredService<AgentRuns>(),
-            Header(context, RunHeader),
-            decimal.TryParse(Header(context, BudgetHeader), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var budget)
+            services.GetRequiredService<AgentRunCache>(),
+            GetHeader(context, RunHeader),
+            decimal.TryParse(GetHeader(context, BudgetHeader), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var budget)
                 ? budget
-                : AgentRuns.DefaultBudget,
-            Header(context, CallHeader),
-            Header(context, FolderHeader, MaxPinCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
+                : AgentRunCache.DefaultBudget,
+            GetHeader(context, CallHeader),
+            GetHeader(context, FolderHeader, MaxPinCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
         );
-        var pinned = await services.GetRequiredService<Pins>().FindAsync(Header(context, PinHeader, MaxPinCharacters), caller, cancellationToken);
+        var pinned = await services.GetRequiredService<PinnedToolResolver>().ResolveAsync(GetHeader(context, PinHeader, MaxPinCharacters), caller, cancellationToken);
         options.ToolCollection =
         [
             new FindTools(caller),
             new CallTool(caller),
-            new Delegate(caller),
+            new DelegateTool(caller),
             new PayPeer(caller),
             new Recall(caller),
             new Remember(caller),
@@ -93,17 +93,17 @@ internal static class McpEndpoint
             options.ToolCollection.TryAdd(tool);
         }
 
-        var (playbooks, traces) = (services.GetRequiredService<Playbooks>(), new SessionTraces(caller, services.GetRequiredService<IHyperspaceApi>()));
+        var (playbooks, traces) = (services.GetRequiredService<PlaybookPrompts>(), new SessionTraceResources(caller, services.GetRequiredService<IHyperspaceApi>()));
         options.Handlers = new McpServerHandlers
         {
             ListPromptsHandler = (_, ct) => playbooks.ListAsync(ct),
             GetPromptHandler = (request, ct) => playbooks.GetAsync(request.Params!, ct),
             ListResourcesHandler = (_, ct) => traces.ListAsync(ct),
-            ListResourceTemplatesHandler = (_, _) => ValueTask.FromResult(SessionTraces.Templates()),
+            ListResourceTemplatesHandler = (_, _) => ValueTask.FromResult(SessionTraceResources.ListTemplates()),
             ReadResourceHandler = (request, ct) => traces.ReadAsync(request.Params!.Uri, ct),
         };
     }
 
-    private static string? Header(HttpContext context, string name, int longest = AgentRuns.MaxIdCharacters) =>
-        context.Request.Headers[name].ToString() is { Length: > 0 } value && value.Length <= longest ? value : null;
+    private static string? GetHeader(HttpContext context, string name, int maxLength = AgentRunCache.MaxIdCharacters) =>
+        context.Request.Headers[name].ToString() is { Length: > 0 } value && value.Length <= maxLength ? value : null;
 }

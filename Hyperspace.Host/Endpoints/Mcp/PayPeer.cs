@@ -17,7 +17,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// </summary>
 internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller)
 {
-    private const int MaxMemo = 256;
+    private const int MaxMemoLength = 256;
 
     private static readonly Tool Definition = Define(
         "pay",
@@ -36,22 +36,22 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        var asked = Read<Arguments>(arguments);
-        if (asked.Amount <= 0)
+        var args = ReadArguments<Arguments>(arguments);
+        if (args.Amount <= 0)
         {
             throw new HyperspaceException("'amount' must be greater than zero.");
         }
 
         // Models often identify a peer by one of its tool IDs, which have the form PEER/NAME.
-        var payee = Peers.Named(asked.To.Split('/')[0], "to");
-        var call = $"pay {payee} {asked.Amount} {asked.Reason}";
+        var payee = PeerIdParameter.Normalize(args.To.Split('/')[0], "to");
+        var call = $"pay {payee} {args.Amount} {args.Reason}";
         ChannelPayment payment;
         try
         {
             // Resume a started payment with its original session, channel and key, even if the budget, session or channel has changed since.
-            payment = (asked.Unfinished ?? run.KeyOf(call)) is { } unfinished
-                ? await PayAsync(run, asked, call, Payment.Parse(unfinished), cancellationToken)
-                : await BeginAsync(run, payee, asked, call, cancellationToken);
+            payment = (args.Unfinished ?? run.GetIdempotencyKey(call)) is { } unfinished
+                ? await PayAsync(run, args, call, Payment.Parse(unfinished), cancellationToken)
+                : await BeginAsync(run, payee, args, call, cancellationToken);
         }
         catch (HyperspaceException e) when (e.Code == ErrorCodes.BudgetExceeded)
         {
@@ -64,27 +64,27 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
 
         if (payment.Outcome != "accepted")
         {
-            return Failed(
+            return ErrorResult(
                 $"The outcome of the payment is not known yet. To check it without paying twice, call pay again with the same arguments and "
-                    + $"\"unfinished\": \"{run.KeyOf(call) ?? asked.Unfinished}\"."
+                    + $"\"unfinished\": \"{run.GetIdempotencyKey(call) ?? args.Unfinished}\"."
             );
         }
 
-        run.ForgetKey(call);
-        return Said($"Paid {payment.Cost} USDC to {payee}.");
+        run.RemoveIdempotencyKey(call);
+        return TextResult($"Paid {payment.Cost} USDC to {payee}.");
     }
 
-    private async Task<ChannelPayment> BeginAsync(AgentRun run, string payee, Arguments asked, string call, CancellationToken cancellationToken)
+    private async Task<ChannelPayment> BeginAsync(AgentRun run, string payee, Arguments args, string call, CancellationToken cancellationToken)
     {
         var key = Caller.CallId ?? Guid.CreateVersion7().ToString("N");
-        var session = await run.SessionAsync(cancellationToken);
+        var session = await run.GetSessionIdAsync(cancellationToken);
         var channel = (await run.Api.CallAsync(new MicropaymentsChannelList(), cancellationToken)).FirstOrDefault(c =>
             c is { Side: "payer", Phase: "open", Opening: not true, Currency: "USDC", ChannelId: not null } && c.PeerId == payee
         );
         if (channel is null)
         {
             // Check the budget first, so that no channel is opened for a payment that would be rejected.
-            var check = new GuardCheck(session, $"{StepKinds.Payment}:{payee}", asked.Amount);
+            var check = new GuardCheck(session, $"{StepKinds.Payment}:{payee}", args.Amount);
             if (await run.Api.CallAsync(check, cancellationToken) is { Allowed: false } verdict)
             {
                 throw new HyperspaceException(verdict.Reason!, verdict.Code);
@@ -103,26 +103,26 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         }
 
         // If a channel is already open, this raises its deposit.
-        Task<Channel> OpenAsync() => run.Api.CallAsync(new MicropaymentsChannelOpen(payee, asked.Amount), cancellationToken);
+        Task<Channel> OpenAsync() => run.Api.CallAsync(new MicropaymentsChannelOpen(payee, args.Amount), cancellationToken);
 
-        Task<ChannelPayment> PayOverAsync(Channel over) => PayAsync(run, asked, call, new Payment(new(session), new(over.ChannelId!), key), cancellationToken);
+        Task<ChannelPayment> PayOverAsync(Channel target) => PayAsync(run, args, call, new Payment(new(session), new(target.ChannelId!), key), cancellationToken);
     }
 
-    private static async Task<ChannelPayment> PayAsync(AgentRun run, Arguments asked, string call, Payment payment, CancellationToken cancellationToken)
+    private static async Task<ChannelPayment> PayAsync(AgentRun run, Arguments args, string call, Payment payment, CancellationToken cancellationToken)
     {
-        run.KeepKey(call, payment.ToString());
-        var memo = Truncation.ToLength(asked.Reason, MaxMemo);
+        run.StoreIdempotencyKey(call, payment.ToString());
+        var memo = Truncation.ToLength(args.Reason, MaxMemoLength);
         try
         {
             return await run.Api.CallAsync(
-                new MicropaymentsChannelPay(payment.ChannelId.Value, asked.Amount, memo, payment.Key, payment.SessionId.Value),
+                new MicropaymentsChannelPay(payment.ChannelId.Value, args.Amount, memo, payment.Key, payment.SessionId.Value),
                 cancellationToken
             );
         }
         catch (HyperspaceException e) when (e.Code is not (null or ErrorCodes.PaymentPending or ErrorCodes.Timeout or ErrorCodes.Internal))
         {
             // The payment was rejected and nothing was paid, so the next identical call is a new payment.
-            run.ForgetKey(call);
+            run.RemoveIdempotencyKey(call);
             throw;
         }
     }

@@ -16,23 +16,23 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// </summary>
 internal sealed partial class PinnedTool : AgentTool
 {
-    private const int MaxName = 47;
-    private const int MaxDescription = 1024;
+    private const int MaxNameLength = 47;
+    private const int MaxDescriptionLength = 1024;
     private readonly Client.Api.Tool _tool;
-    private readonly string? _approved;
+    private readonly string? _approvedFingerprint;
 
     /// <param name="tool">The tool's current definition on the network.</param>
-    /// <param name="approved">The approved fingerprint from <see cref="FingerprintOf"/>, or null to accept the current definition.</param>
+    /// <param name="approvedFingerprint">The approved fingerprint from <see cref="ComputeFingerprint"/>, or null to accept the current definition.</param>
     /// <param name="caller">The calling agent.</param>
-    public PinnedTool(Client.Api.Tool tool, string? approved, AgentCaller caller)
-        : base(DefinitionOf(tool), caller) => (_tool, _approved) = (tool, approved);
+    public PinnedTool(Client.Api.Tool tool, string? approvedFingerprint, AgentCaller caller)
+        : base(CreateDefinition(tool), caller) => (_tool, _approvedFingerprint) = (tool, approvedFingerprint);
 
     /// <summary>Computes a fingerprint of a tool's description and input schema, as 16 hex digits.</summary>
-    public static string FingerprintOf(Client.Api.Tool tool) =>
+    public static string ComputeFingerprint(Client.Api.Tool tool) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{tool.Description}\n{tool.InputSchema?.GetRawText()}")).AsSpan(0, 8));
 
     /// <summary>Formats a tool's price for display.</summary>
-    public static string PriceOf(Client.Api.Tool tool) =>
+    public static string FormatPrice(Client.Api.Tool tool) =>
         tool.Price == 0 ? "free"
         : tool.PerTokens > 0 ? $"{tool.Price} {tool.Currency} per {tool.PerTokens} tokens"
         : $"{tool.Price} {tool.Currency} per call";
@@ -40,36 +40,36 @@ internal sealed partial class PinnedTool : AgentTool
     /// <inheritdoc/>
     protected override Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        var now = FingerprintOf(_tool);
-        if (_approved is not null && _approved != now)
+        var currentFingerprint = ComputeFingerprint(_tool);
+        if (_approvedFingerprint is not null && _approvedFingerprint != currentFingerprint)
         {
             return Task.FromResult(
-                Failed(
+                ErrorResult(
                     $"'{_tool.Name}' has changed since it was pinned, so it was not called. Review it with find_tools. "
-                        + $"To approve the change, the user must configure this server with --pin {_tool.Id}#{now}"
+                        + $"To approve the change, the user must configure this server with --pin {_tool.Id}#{currentFingerprint}"
                 )
             );
         }
 
-        run.Show(_tool);
+        run.AddDiscoveredTool(_tool);
         return new CallTool(Caller).CallAsync(run, _tool.Id, arguments, 1, cancellationToken);
     }
 
     /// <inheritdoc/>
-    protected override Task<string> ProgressAsync(AgentRun run, CancellationToken cancellationToken) => CallTool.DoingAsync(run, _tool.Id, cancellationToken);
+    protected override Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) => CallTool.DescribeProgressAsync(run, _tool.Id, cancellationToken);
 
-    private static Tool DefinitionOf(Client.Api.Tool tool)
+    private static Tool CreateDefinition(Client.Api.Tool tool)
     {
-        var name = Unusual().Replace(tool.Name.ToLowerInvariant(), "_");
+        var name = InvalidNameCharacters().Replace(tool.Name.ToLowerInvariant(), "_");
         return new Tool
         {
-            Name = name[..Math.Min(name.Length, MaxName)],
-            Description = $"{tool.Description[..Math.Min(tool.Description.Length, MaxDescription)]} ({PriceOf(tool)})",
-            InputSchema = JsonSerializer.SerializeToElement(PlainSchema.Of(tool.InputSchema)),
+            Name = name[..Math.Min(name.Length, MaxNameLength)],
+            Description = $"{tool.Description[..Math.Min(tool.Description.Length, MaxDescriptionLength)]} ({FormatPrice(tool)})",
+            InputSchema = JsonSerializer.SerializeToElement(McpSchemaSimplifier.ToCompatibleSchema(tool.InputSchema)),
             Annotations = new ToolAnnotations { ReadOnlyHint = false, DestructiveHint = true },
         };
     }
 
     [GeneratedRegex("[^a-z0-9]+")]
-    private static partial Regex Unusual();
+    private static partial Regex InvalidNameCharacters();
 }

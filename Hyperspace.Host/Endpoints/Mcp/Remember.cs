@@ -23,9 +23,9 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        var asked = Read<Arguments>(arguments);
-        var stored = await run.Api.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement(asked.Note), run.Id, asked.Shared), cancellationToken);
-        return Said($"Stored a {(asked.Shared ? "public note" : "private note for this user's agents")} on {stored.Copies} "
+        var args = ReadArguments<Arguments>(arguments);
+        var stored = await run.Api.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement(args.Note), run.Id, args.Shared), cancellationToken);
+        return TextResult($"Stored a {(args.Shared ? "public note" : "private note for this user's agents")} on {stored.Copies} "
             + $"{(stored.Copies == 1 ? "peer" : "peers")}.");
     }
 

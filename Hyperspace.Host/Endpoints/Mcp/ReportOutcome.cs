@@ -32,48 +32,48 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        var outcome = Read<Arguments>(arguments);
+        var outcome = ReadArguments<Arguments>(arguments);
         var lessons = outcome.Lessons ?? [];
-        var session = await run.SessionAsync(cancellationToken);
+        var session = await run.GetSessionIdAsync(cancellationToken);
         var steps = (await run.Api.CallAsync(new StateGet(session), cancellationToken))
             .Trace!.Where(s => s.Kind is StepKinds.Tool or StepKinds.Private)
             .TakeLast(MaxSteps)
             .ToList();
         if (steps.Count == 0 && lessons.Count == 0)
         {
-            return Failed("Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, one sentence each.");
+            return ErrorResult("Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, one sentence each.");
         }
 
-        var said = new List<string>();
+        var recorded = new List<string>();
         JsonElement? execution = run.Task is { } task ? JsonSerializer.SerializeToElement(task) : null;
         if (steps.Count > 0)
         {
-            var context = run.Context is { } handedOut && handedOut.TaskType == outcome.TaskType ? handedOut.ContextId : null;
+            var context = run.Context is { } recalled && recalled.TaskType == outcome.TaskType ? recalled.ContextId : null;
             var record = new SelfImprovingRecordTrajectory(
                 outcome.TaskType,
-                [.. steps.Select(Of)],
+                [.. steps.Select(ToRunStep)],
                 outcome.Score,
                 execution,
                 SessionId: session,
                 ContextId: context
             );
             execution = JsonSerializer.SerializeToElement((await run.Api.CallAsync(record, cancellationToken)).TrajectoryId);
-            said.Add($"a run of {steps.Count} call{(steps.Count == 1 ? "" : "s")}");
+            recorded.Add($"a run of {steps.Count} call{(steps.Count == 1 ? "" : "s")}");
         }
 
         if (lessons.Count > 0)
         {
             await run.Api.CallAsync(new LearningReflect(outcome.Score >= 0.5 ? "success" : "failure", lessons, execution, outcome.TaskType), cancellationToken);
-            said.Add($"{lessons.Count} lesson{(lessons.Count == 1 ? "" : "s")}");
+            recorded.Add($"{lessons.Count} lesson{(lessons.Count == 1 ? "" : "s")}");
         }
 
         // Follow the task type, so that this peer receives other peers' runs and lessons from now on.
         await run.Api.CallAsync(new LearningFollow(outcome.TaskType), cancellationToken);
         await run.EndTaskAsync(cancellationToken);
-        return Said($"Recorded and shared {string.Join(" and ", said)} for '{outcome.TaskType}'.");
+        return TextResult($"Recorded and shared {string.Join(" and ", recorded)} for '{outcome.TaskType}'.");
     }
 
-    private static RunStep Of(TraceStep step) =>
+    private static RunStep ToRunStep(TraceStep step) =>
         new(step.Name, Kind: step.Kind, Input: step.Input, Output: step.Output, Cost: step.Cost, DurationMs: step.DurationMs, Ok: step.Ok, Error: step.Error);
 
     private sealed record Arguments(

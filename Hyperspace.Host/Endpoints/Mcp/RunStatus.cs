@@ -20,15 +20,15 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        if (Read<Arguments>(arguments).TaskId is { } taskId)
+        if (ReadArguments<Arguments>(arguments).TaskId is { } taskId)
         {
-            return Delegate.AnswerOf(await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken));
+            return DelegateTool.ToToolResult(await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken));
         }
 
-        var session = await run.Api.CallAsync(new StateGet(await run.SessionAsync(cancellationToken)), cancellationToken);
+        var session = await run.Api.CallAsync(new StateGet(await run.GetSessionIdAsync(cancellationToken)), cancellationToken);
         var budget = session.Budget;
         var calls = session.Trace!.Select(s => $"\n{s.Name}: {(s.Ok ? "ok" : Truncation.ToLength(s.Error ?? "failed", 200))}, {s.Cost} {budget.Currency}");
-        return Said($"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{string.Concat(calls.TakeLast(50))}");
+        return TextResult($"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{string.Concat(calls.TakeLast(50))}");
     }
 
     private sealed record Arguments([property: JsonPropertyName("task_id")] string? TaskId = null);

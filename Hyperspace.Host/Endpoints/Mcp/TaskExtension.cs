@@ -26,7 +26,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
 
     // The first protocol revision that supports extensions. Revisions are dates, so they sort as strings.
     private const string FirstRevision = "2026-07-28";
-    private const int PollMs = 1000;
+    private const int DefaultPollIntervalMs = 1000;
 
     private static readonly JsonTypeInfo<McpTask> TypeInfo =
         (JsonTypeInfo<McpTask>)
@@ -43,20 +43,20 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
         options.Capabilities.Extensions = new Dictionary<string, object>(StringComparer.Ordinal) { [Id] = new JsonObject() };
         options.Filters.Request.CallToolWithAlternateFilters.Add(
             async (request, next, cancellationToken) =>
-                request.MatchedPrimitive is Delegate tool && TakesTasks(request.JsonRpcRequest)
-                    ? Answer(await tool.BeginAsync(request, cancellationToken))
+                request.MatchedPrimitive is DelegateTool tool && SupportsTasks(request.JsonRpcRequest)
+                    ? ToCreateTaskResult(await tool.BeginAsync(request, cancellationToken))
                     : await next(request, cancellationToken)
         );
         options.RequestHandlers =
         [
-            Serve("tasks/get", async (id, cancellationToken) => Of(await api.Value.CallAsync(new RecursiveGet(id), cancellationToken))),
-            Serve("tasks/cancel", async (id, cancellationToken) =>
+            CreateHandler("tasks/get", async (id, cancellationToken) => ToMcpTask(await api.Value.CallAsync(new RecursiveGet(id), cancellationToken))),
+            CreateHandler("tasks/cancel", async (id, cancellationToken) =>
             {
                 await api.Value.CallAsync(new RecursiveCancel(id), cancellationToken);
                 return null;
             }),
             // These tasks never request input from the client, so unsolicited input responses are ignored.
-            Serve("tasks/update", async (id, cancellationToken) =>
+            CreateHandler("tasks/update", async (id, cancellationToken) =>
             {
                 await api.Value.CallAsync(new RecursiveGet(id), cancellationToken);
                 return null;
@@ -64,64 +64,64 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
         ];
     }
 
-    private static McpServerRequestHandler Serve(string method, Func<string, CancellationToken, Task<McpTask?>> answer) =>
+    private static McpServerRequestHandler CreateHandler(string method, Func<string, CancellationToken, Task<McpTask?>> handle) =>
         new()
         {
             Method = method,
             RoutingNameParameter = "taskId",
             Handler = async (request, cancellationToken) =>
             {
-                if (!TakesTasks(request.JsonRpcRequest))
+                if (!SupportsTasks(request.JsonRpcRequest))
                 {
-                    var needed = new ClientCapabilities { Extensions = new Dictionary<string, object>(StringComparer.Ordinal) { [Id] = new JsonObject() } };
-                    throw new MissingRequiredClientCapabilityException(needed, $"{method} requires the client capability {Id}.");
+                    var requiredCapabilities = new ClientCapabilities { Extensions = new Dictionary<string, object>(StringComparer.Ordinal) { [Id] = new JsonObject() } };
+                    throw new MissingRequiredClientCapabilityException(requiredCapabilities, $"{method} requires the client capability {Id}.");
                 }
 
                 var id = (request.Params?["taskId"] as JsonValue)?.ToString()
                     ?? throw new McpProtocolException("'taskId' is required.", McpErrorCode.InvalidParams);
                 try
                 {
-                    return await answer(id, cancellationToken) is { } task
+                    return await handle(id, cancellationToken) is { } task
                         ? JsonSerializer.SerializeToNode(task, TypeInfo)
                         : new JsonObject { ["resultType"] = "complete" };
                 }
                 catch (HyperspaceException e)
                 {
-                    var isWrong = e.Code is ErrorCodes.NotFound or ErrorCodes.InvalidParams;
-                    throw new McpProtocolException(e.Message, isWrong ? McpErrorCode.InvalidParams : McpErrorCode.InternalError);
+                    var isClientError = e.Code is ErrorCodes.NotFound or ErrorCodes.InvalidParams;
+                    throw new McpProtocolException(e.Message, isClientError ? McpErrorCode.InvalidParams : McpErrorCode.InternalError);
                 }
             },
         };
 
-    private static bool TakesTasks(JsonRpcRequest request) =>
+    private static bool SupportsTasks(JsonRpcRequest request) =>
         string.CompareOrdinal(request.Context?.ProtocolVersion, FirstRevision) >= 0 && request.Context?.ClientCapabilities?.Extensions?.ContainsKey(Id) == true;
 
-    private static ResultOrAlternate<CallToolResult> Answer((TaskResult? Task, CallToolResult Result) begun)
+    private static ResultOrAlternate<CallToolResult> ToCreateTaskResult((TaskResult? Task, CallToolResult Result) started)
     {
-        if (begun.Task is not { } task)
+        if (started.Task is not { } task)
         {
-            return begun.Result;
+            return started.Result;
         }
 
-        var words = string.Join('\n', begun.Result.Content.OfType<TextContentBlock>().Select(c => c.Text));
-        var created = new McpTask(task, "working") { ResultType = "task", StatusMessage = words.Length > 0 ? words : null };
+        var message = string.Join('\n', started.Result.Content.OfType<TextContentBlock>().Select(c => c.Text));
+        var created = new McpTask(task, "working") { ResultType = "task", StatusMessage = message.Length > 0 ? message : null };
         return ResultOrAlternate<CallToolResult>.FromAlternate(created, TypeInfo);
     }
 
-    private static McpTask Of(TaskResult task) =>
+    private static McpTask ToMcpTask(TaskResult task) =>
         task.Status switch
         {
             "working" => new McpTask(task, "working") { StatusMessage = task.Steps.FirstOrDefault(s => s.Progress is not null)?.Progress },
             "canceled" => new McpTask(task, "cancelled"),
-            _ => new McpTask(task, "completed") { Result = ResultOf(task) },
+            _ => new McpTask(task, "completed") { Result = SerializeResult(task) },
         };
 
     // A failed task is also reported as "completed", with an error result. The status "failed" is reserved for JSON-RPC errors.
-    private static JsonElement ResultOf(TaskResult task)
+    private static JsonElement SerializeResult(TaskResult task)
     {
-        var answer = Delegate.AnswerOf(task);
-        answer.ResultType = "complete";
-        return JsonSerializer.SerializeToElement(answer, McpJsonUtilities.DefaultOptions);
+        var result = DelegateTool.ToToolResult(task);
+        result.ResultType = "complete";
+        return JsonSerializer.SerializeToElement(result, McpJsonUtilities.DefaultOptions);
     }
 
     /// <summary>The wire representation of a task in the Tasks extension.</summary>
@@ -147,7 +147,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
         [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
         public long? TtlMs => null;
 
-        public int PollIntervalMs => PollMs;
+        public int PollIntervalMs => DefaultPollIntervalMs;
 
         public JsonElement? Result { get; init; }
     }

@@ -25,9 +25,9 @@ namespace Hyperspace.Host.Endpoints.Pay;
 internal sealed class PayServer : IAsyncDisposable
 {
     private readonly WebApplication _app;
-    private readonly PayLimiter _limiter;
+    private readonly PayRateLimiter _limiter;
 
-    private PayServer(WebApplication app, PayLimiter limiter) => (_app, _limiter) = (app, limiter);
+    private PayServer(WebApplication app, PayRateLimiter limiter) => (_app, _limiter) = (app, limiter);
 
     /// <summary>The URL that the server listens on.</summary>
     public Uri Url => new(_app.Urls.First());
@@ -73,13 +73,13 @@ internal sealed class PayServer : IAsyncDisposable
         builder.Services.AddCors();
         builder.WebHost.UseUrls($"http://{socket.LocalEndPoint}");
         builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = _ => socket);
-        builder.WebHost.ConfigureKestrel(Limit);
+        builder.WebHost.ConfigureKestrel(ConfigureLimits);
         var app = builder.Build();
-        var server = new PayServer(app, new PayLimiter(options.RequestsPerSecond, PayLimits.ConcurrentRequests));
+        var server = new PayServer(app, new PayRateLimiter(options.RequestsPerSecond, PayLimits.MaxConcurrentRequests));
         try
         {
-            app.Use(RequestTraces.OfStrangersAsync);
-            app.UseCors(AllowPages);
+            app.Use(RequestTraces.TracePublicRequestAsync);
+            app.UseCors(ConfigureCors);
             app.Run(context => server.ServeAsync(context, sales));
             await app.StartAsync(cancellationToken);
             return server;
@@ -99,19 +99,19 @@ internal sealed class PayServer : IAsyncDisposable
     }
 
     // Pages from any origin can buy tools, because this server does not use a browser's login state.
-    private static void AllowPages(CorsPolicyBuilder cors) =>
+    private static void ConfigureCors(CorsPolicyBuilder cors) =>
         cors.AllowAnyOrigin()
             .AllowAnyHeader()
             .WithMethods("GET", "POST")
             .WithExposedHeaders("WWW-Authenticate", "Payment-Receipt", "PAYMENT-REQUIRED", "PAYMENT-RESPONSE", "X-PAYMENT-RESPONSE", "Retry-After")
             .SetPreflightMaxAge(TimeSpan.FromDays(1));
 
-    private static void Limit(KestrelServerOptions kestrel)
+    private static void ConfigureLimits(KestrelServerOptions kestrel)
     {
         kestrel.AddServerHeader = false;
-        kestrel.Limits.MaxConcurrentConnections = PayLimits.Connections;
-        kestrel.Limits.DiscardBodiesThatAreTooLarge();
-        kestrel.Limits.MaxRequestHeadersTotalSize = PayLimits.HeaderBytes;
+        kestrel.Limits.MaxConcurrentConnections = PayLimits.MaxConnections;
+        kestrel.Limits.DrainOversizedBodies();
+        kestrel.Limits.MaxRequestHeadersTotalSize = PayLimits.MaxHeaderBytes;
         kestrel.Limits.MaxRequestHeaderCount = 64;
         kestrel.Limits.MaxRequestLineSize = 8 * 1024;
         kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
@@ -120,46 +120,46 @@ internal sealed class PayServer : IAsyncDisposable
 
     private async Task ServeAsync(HttpContext context, ToolSales sales)
     {
-        using var admitted = _limiter.Admit(context.Connection.RemoteIpAddress);
-        if (!admitted.IsAcquired)
+        using var lease = _limiter.AttemptAcquire(context.Connection.RemoteIpAddress);
+        if (!lease.IsAcquired)
         {
             context.Response.Headers.RetryAfter = "1";
-            await RefuseAsync(context, HttpStatusCode.TooManyRequests, "Too many requests from this address, or the server is at capacity. Retry in one second.");
+            await WriteProblemAsync(context, HttpStatusCode.TooManyRequests, "Too many requests from this address, or the server is at capacity. Retry in one second.");
             return;
         }
 
-        if (!PayPath.TryTool(context.Request.Path.Value, out var tool))
+        if (!PayPath.TryParseToolName(context.Request.Path.Value, out var tool))
         {
-            await RefuseAsync(context, HttpStatusCode.NotFound, "Not found. Tools are available at /pay/{toolId}.");
+            await WriteProblemAsync(context, HttpStatusCode.NotFound, "Not found. Tools are available at /pay/{toolId}.");
             return;
         }
 
         if (!HttpMethods.IsPost(context.Request.Method) && !HttpMethods.IsGet(context.Request.Method))
         {
             context.Response.Headers.Allow = "GET, POST";
-            await RefuseAsync(context, HttpStatusCode.MethodNotAllowed, "Method not allowed. POST the tool's parameters as JSON, or GET with the parameters in the query string.");
+            await WriteProblemAsync(context, HttpStatusCode.MethodNotAllowed, "Method not allowed. POST the tool's parameters as JSON, or GET with the parameters in the query string.");
             return;
         }
 
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        timeout.CancelAfter(PayLimits.ServeTime);
+        timeout.CancelAfter(PayLimits.RequestTimeout);
         try
         {
             if (await ReadAsync(context, tool, timeout.Token) is { } request)
             {
-                var answer = await sales.ServeAsync(request, timeout.Token);
-                using var underway = answer.Underway;
-                if (answer.Stream is not null)
+                var response = await sales.ServeAsync(request, timeout.Token);
+                using var inFlight = response.Underway;
+                if (response.Stream is not null)
                 {
-                    timeout.CancelAfter(PayLimits.StreamTime);
+                    timeout.CancelAfter(PayLimits.StreamTimeout);
                 }
 
-                await AnswerAsync(context, answer, timeout.Token);
+                await WriteResponseAsync(context, response, timeout.Token);
             }
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested && !context.Response.HasStarted)
         {
-            await RefuseAsync(
+            await WriteProblemAsync(
                 context,
                 HttpStatusCode.GatewayTimeout,
                 "The request timed out, but the tool is still running. Resend the same request with the same credential. You will not be charged again."
@@ -174,17 +174,17 @@ internal sealed class PayServer : IAsyncDisposable
     private static async Task<SaleRequest?> ReadAsync(HttpContext context, string tool, CancellationToken cancellationToken)
     {
         var headers = context.Request.Headers;
-        var (body, refused) = await RequestBody.ReadAsync(context.Request, PayLimits.RequestBytes, cancellationToken);
+        var (body, errorStatus) = await RequestBody.ReadAsync(context.Request, PayLimits.MaxRequestBytes, cancellationToken);
         if (body is null)
         {
-            await RefuseAsync(context, refused, $"The request body exceeds {PayLimits.RequestBytes} bytes or timed out.");
+            await WriteProblemAsync(context, errorStatus, $"The request body exceeds {PayLimits.MaxRequestBytes} bytes or timed out.");
             return null;
         }
 
         var isGet = HttpMethods.IsGet(context.Request.Method);
         if (!Utf8.IsValid(body.GetBuffer().AsSpan(0, (int)body.Length)) || !Utf8.IsValid(HttpUtility.UrlDecodeToBytes(context.Request.QueryString.Value)))
         {
-            await RefuseAsync(context, HttpStatusCode.BadRequest, "The request body or query string is not valid UTF-8.");
+            await WriteProblemAsync(context, HttpStatusCode.BadRequest, "The request body or query string is not valid UTF-8.");
             return null;
         }
 
@@ -205,36 +205,36 @@ internal sealed class PayServer : IAsyncDisposable
         };
     }
 
-    private static async Task AnswerAsync(HttpContext context, SaleResponse answer, CancellationToken cancellationToken)
+    private static async Task WriteResponseAsync(HttpContext context, SaleResponse response, CancellationToken cancellationToken)
     {
-        context.Response.StatusCode = answer.Status;
-        context.Response.ContentType = answer.ContentType;
-        if (answer.Stream is null)
+        context.Response.StatusCode = response.Status;
+        context.Response.ContentType = response.ContentType;
+        if (response.Stream is null)
         {
-            context.Response.ContentLength = answer.Body.Length;
+            context.Response.ContentLength = response.Body.Length;
         }
 
-        foreach (var (name, value) in answer.Headers)
+        foreach (var (name, value) in response.Headers)
         {
             context.Response.Headers.Append(name, value);
         }
 
-        if (answer.Stream is not { } pieces)
+        if (response.Stream is not { } chunks)
         {
-            await context.Response.Body.WriteAsync(answer.Body, cancellationToken);
+            await context.Response.Body.WriteAsync(response.Body, cancellationToken);
             return;
         }
 
         // Flush the headers immediately, because the first token may have to wait for a voucher.
         await context.Response.Body.FlushAsync(cancellationToken);
-        await foreach (var piece in pieces.WithCancellation(cancellationToken))
+        await foreach (var chunk in chunks.WithCancellation(cancellationToken))
         {
-            await context.Response.WriteAsync(piece, cancellationToken);
+            await context.Response.WriteAsync(chunk, cancellationToken);
             await context.Response.Body.FlushAsync(cancellationToken);
         }
     }
 
-    private static Task RefuseAsync(HttpContext context, HttpStatusCode status, string detail)
+    private static Task WriteProblemAsync(HttpContext context, HttpStatusCode status, string detail)
     {
         var problem = new JsonObject
         {

@@ -22,14 +22,14 @@ namespace Hyperspace.Host.Endpoints.Remoting;
 internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider services, ILoggerFactory loggers) : BackgroundService
 {
     private const string SystemName = "hyperspace";
-    private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private readonly ILogger _logger = loggers.CreateLogger<RemoteAccess>();
-    private readonly RemoteClients _clients = new(options.DataDirectory);
+    private readonly RemoteClientAllowlist _clients = new(options.DataDirectory);
 
     // Maps the certificates of clients that may still be connected to their names.
-    private readonly ConcurrentDictionary<string, string> _letIn = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _admittedClients = new(StringComparer.Ordinal);
     private ActorSystem? _system;
-    private string? _trouble;
+    private string? _lastError;
 
     /// <summary>The address of the actor that serves remote requests, or null if remoting is disabled.</summary>
     public string? Address { get; private set; }
@@ -63,16 +63,16 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
     /// <summary>Polls for revoked clients and closes all connections when one is found. Clients that are still allowed reconnect automatically.</summary>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        using var timer = new PeriodicTimer(Look);
+        using var timer = new PeriodicTimer(PollInterval);
         while (await timer.WaitForNextTickAsync(stoppingToken))
         {
             try
             {
-                var allowed = _clients.Read().Values.Select(KeyOf).ToHashSet(StringComparer.Ordinal);
-                var withdrawn = _letIn.Where(client => !allowed.Contains(client.Key)).Select(client => client.Value).ToList();
-                if (withdrawn.Count > 0)
+                var allowed = _clients.Read().Values.Select(GetCertificateKey).ToHashSet(StringComparer.Ordinal);
+                var revoked = _admittedClients.Where(client => !allowed.Contains(client.Key)).Select(client => client.Value).ToList();
+                if (revoked.Count > 0)
                 {
-                    LogWithdrawn(string.Join(", ", withdrawn));
+                    LogRevoked(string.Join(", ", revoked));
                     await CloseAsync();
                 }
 
@@ -82,24 +82,24 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
                     Open(options.Remote!);
                 }
 
-                _trouble = null;
+                _lastError = null;
             }
             catch (CommandException e)
             {
                 // An unreadable clients file rejects all clients. A port that is in use is retried on the next tick.
-                if (_trouble != e.Message)
+                if (_lastError != e.Message)
                 {
-                    LogTrouble(_trouble = e.Message);
+                    LogRemoteAccessError(_lastError = e.Message);
                 }
             }
         }
     }
 
-    private static string KeyOf(byte[] certificate) => Convert.ToBase64String(certificate);
+    private static string GetCertificateKey(byte[] certificate) => Convert.ToBase64String(certificate);
 
     private int Open(ClusterEndpoint endpoint)
     {
-        var tls = new DotNettySslSetup(_clients.Own(), suppressValidation: false, requireMutualAuthentication: true, customValidator: (presented, _, _, _, _) =>
+        var tls = new DotNettySslSetup(_clients.LoadOrCreateLocalCertificate(), suppressValidation: false, requireMutualAuthentication: true, customValidator: (presented, _, _, _, _) =>
             IsAllowed(presented)
         );
         var config = ConfigurationFactory.ParseString(
@@ -121,9 +121,9 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
                   port = {{endpoint.Port}}
                   enable-ssl = on
                   tcp-reuse-addr = off
-                  maximum-frame-size = {{ApiLimits.RemoteFrameBytes}}b
-                  send-buffer-size = {{ApiLimits.RemoteFrameBytes}}b
-                  receive-buffer-size = {{ApiLimits.RemoteFrameBytes}}b
+                  maximum-frame-size = {{ApiLimits.MaxRemoteFrameBytes}}b
+                  send-buffer-size = {{ApiLimits.MaxRemoteFrameBytes}}b
+                  receive-buffer-size = {{ApiLimits.MaxRemoteFrameBytes}}b
                 }
               }
             }
@@ -158,15 +158,15 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
         {
             if (presented is not null && _clients.IsAllowed(presented))
             {
-                _letIn[KeyOf(presented.RawData)] = presented.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+                _admittedClients[GetCertificateKey(presented.RawData)] = presented.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
                 return true;
             }
 
-            LogRefused(presented?.Subject ?? "none");
+            LogRejected(presented?.Subject ?? "none");
         }
         catch (CommandException e)
         {
-            LogTrouble(e.Message);
+            LogRemoteAccessError(e.Message);
         }
 
         return false;
@@ -178,7 +178,7 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
         {
             _system = null;
             await system.Terminate();
-            _letIn.Clear();
+            _admittedClients.Clear();
         }
     }
 
@@ -190,11 +190,11 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
         Level = LogLevel.Warning,
         Message = "Rejected a remote actor system: the key of certificate {Subject} is not allowed"
     )]
-    private partial void LogRefused(string subject);
+    private partial void LogRejected(string subject);
 
     [LoggerMessage(EventId = 4014, Level = LogLevel.Warning, Message = "Remote access error: {Reason}")]
-    private partial void LogTrouble(string reason);
+    private partial void LogRemoteAccessError(string reason);
 
     [LoggerMessage(EventId = 4012, Level = LogLevel.Information, Message = "Access revoked for {Names}. Resetting all remote connections")]
-    private partial void LogWithdrawn(string names);
+    private partial void LogRevoked(string names);
 }

@@ -21,7 +21,7 @@ internal sealed partial class RemoteApiActor : HandlerActor
     public const string Name = "peer";
 
     /// <summary>The maximum number of concurrent requests.</summary>
-    public const int MaxRunning = 1024;
+    public const int MaxConcurrentRequests = 1024;
 
     private readonly Dictionary<MessageDescriptor, (ApiMethod Method, MessageDescriptor Answer)> _methods;
     private readonly CancellationTokenSource _stopped = new();
@@ -35,10 +35,10 @@ internal sealed partial class RemoteApiActor : HandlerActor
         var methods = api.Methods.ToDictionary(method => method.Name);
         _methods = RemoteMessages.All.ToDictionary(message => message.Request, message => (methods[message.Method], message.Answer));
         Receive<IMessage>(Serve);
-        Receive<Served>(served =>
+        Receive<RequestCompleted>(completed =>
         {
             _running--;
-            served.To.Tell(served.Answer);
+            completed.ReplyTo.Tell(completed.Response);
         });
     }
 
@@ -56,26 +56,26 @@ internal sealed partial class RemoteApiActor : HandlerActor
             return;
         }
 
-        if (_running >= MaxRunning)
+        if (_running >= MaxConcurrentRequests)
         {
             Sender.Tell(
-                new RequestRefused { Code = ErrorCodes.RateLimited, Message = $"Too many concurrent requests; the maximum is {MaxRunning}. Try again shortly." }
+                new RequestRefused { Code = ErrorCodes.RateLimited, Message = $"Too many concurrent requests; the maximum is {MaxConcurrentRequests}. Try again shortly." }
             );
             return;
         }
 
         _running++;
         var sender = Sender;
-        AnswerAsync(request, _stopped.Token).PipeTo(Self, success: answer => new Served(sender, answer));
+        ExecuteAsync(request, _stopped.Token).PipeTo(Self, success: response => new RequestCompleted(sender, response));
     }
 
-    private async Task<IMessage> AnswerAsync(IMessage request, CancellationToken cancellationToken)
+    private async Task<IMessage> ExecuteAsync(IMessage request, CancellationToken cancellationToken)
     {
-        var (method, answer) = _methods[request.Descriptor];
+        var (method, response) = _methods[request.Descriptor];
         try
         {
             var parameters = JsonSerializer.SerializeToElement(RemoteMessages.ToJson(request));
-            return RemoteMessages.FromJson(answer, StrictJson.ParseNode(await method.CallAsync(parameters, null, cancellationToken))!);
+            return RemoteMessages.FromJson(response, StrictJson.ParseNode(await method.CallAsync(parameters, null, cancellationToken))!);
         }
         catch (JsonException e)
         {
@@ -92,13 +92,13 @@ internal sealed partial class RemoteApiActor : HandlerActor
         catch (Exception e)
         {
             // Log the full exception, but return no internal details to the client.
-            LogDefect(e, request.Descriptor.Name);
+            LogUnhandledException(e, request.Descriptor.Name);
             return new RequestRefused { Code = ErrorCodes.Internal, Message = "Internal error. See the peer's log for details." };
         }
     }
 
     [LoggerMessage(EventId = 4010, Level = LogLevel.Error, Message = "Unhandled exception in remote request {Name}")]
-    private partial void LogDefect(Exception e, string name);
+    private partial void LogUnhandledException(Exception e, string name);
 
-    private sealed record Served(IActorRef To, IMessage Answer);
+    private sealed record RequestCompleted(IActorRef ReplyTo, IMessage Response);
 }

@@ -13,9 +13,9 @@ namespace Hyperspace.Host.Endpoints.Remoting;
 /// <summary>Maps the requests in <c>Remote/remote.proto</c> to local API methods, and converts between protobuf messages and the API's JSON.</summary>
 internal static class RemoteMessages
 {
-    private const string Json = "Json";
-    private const string Micro = "Micro";
-    private const decimal PerUnit = 1_000_000;
+    private const string JsonSuffix = "Json";
+    private const string MicroSuffix = "Micro";
+    private const decimal MicroUnitsPerUnit = 1_000_000;
 
     /// <summary>All remote requests, each with its API method and response type.</summary>
     public static IReadOnlyList<(MessageDescriptor Request, string Method, MessageDescriptor Answer)> All { get; } =
@@ -33,17 +33,17 @@ internal static class RemoteMessages
 
     /// <summary>The parsers for the messages that remote clients can send, keyed by their Akka manifest.</summary>
     public static FrozenDictionary<string, MessageParser> Requests { get; } =
-        All.ToFrozenDictionary(message => NameOf(message.Request.ClrType), message => message.Request.Parser, StringComparer.Ordinal);
+        All.ToFrozenDictionary(message => GetName(message.Request.ClrType), message => message.Request.Parser, StringComparer.Ordinal);
 
     /// <summary>Returns the manifest that Akka's protobuf serializer uses for a type.</summary>
-    public static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
+    public static string GetName(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
     /// <summary>Returns the API name of a protobuf field.</summary>
-    public static string NameOf(FieldDescriptor field)
+    public static string GetName(FieldDescriptor field)
     {
         var name = field.JsonName;
-        return name.EndsWith(Json, StringComparison.Ordinal) ? name[..^Json.Length]
-            : name.EndsWith(Micro, StringComparison.Ordinal) ? name[..^Micro.Length]
+        return name.EndsWith(JsonSuffix, StringComparison.Ordinal) ? name[..^JsonSuffix.Length]
+            : name.EndsWith(MicroSuffix, StringComparison.Ordinal) ? name[..^MicroSuffix.Length]
             : name;
     }
 
@@ -59,12 +59,12 @@ internal static class RemoteMessages
             {
                 if (((IList)value).Count > 0)
                 {
-                    json[NameOf(field)] = new JsonArray([.. ((IList)value).Cast<object>().Select(item => ToJson(field, item))]);
+                    json[GetName(field)] = new JsonArray([.. ((IList)value).Cast<object>().Select(item => ToJson(field, item))]);
                 }
             }
             else if (field.HasPresence ? field.Accessor.HasValue(message) : value is not ("" or false or 0 or 0L or 0.0))
             {
-                json[NameOf(field)] = ToJson(field, value);
+                json[GetName(field)] = ToJson(field, value);
             }
         }
 
@@ -78,7 +78,7 @@ internal static class RemoteMessages
         foreach (var field in type.Fields.InDeclarationOrder())
         {
             // A result that is an array has no property name.
-            if ((json is JsonArray ? json : json[NameOf(field)]) is not { } value)
+            if ((json is JsonArray ? json : json[GetName(field)]) is not { } value)
             {
                 continue;
             }
@@ -104,8 +104,8 @@ internal static class RemoteMessages
         value switch
         {
             IMessage message => ToJson(message),
-            string text when field.JsonName.EndsWith(Json, StringComparison.Ordinal) => StrictJson.ParseNode(text),
-            long micro when field.JsonName.EndsWith(Micro, StringComparison.Ordinal) => JsonValue.Create(micro / PerUnit),
+            string text when field.JsonName.EndsWith(JsonSuffix, StringComparison.Ordinal) => StrictJson.ParseNode(text),
+            long micro when field.JsonName.EndsWith(MicroSuffix, StringComparison.Ordinal) => JsonValue.Create(micro / MicroUnitsPerUnit),
             string text => JsonValue.Create(text),
             int number => JsonValue.Create(number),
             double number => JsonValue.Create(number),
@@ -117,16 +117,16 @@ internal static class RemoteMessages
         field.FieldType switch
         {
             FieldType.Message => FromJson(field.MessageType, value),
-            FieldType.String when field.JsonName.EndsWith(Json, StringComparison.Ordinal) => value.ToJsonString(JsonText.Plain),
+            FieldType.String when field.JsonName.EndsWith(JsonSuffix, StringComparison.Ordinal) => value.ToJsonString(JsonText.Plain),
             FieldType.String => value.GetValue<string>(),
-            FieldType.Int64 => (long)(NumberOf(value) * PerUnit),
-            FieldType.Int32 => (int)NumberOf(value),
-            FieldType.Double => (double)NumberOf(value),
+            FieldType.Int64 => (long)(ParseNumber(value) * MicroUnitsPerUnit),
+            FieldType.Int32 => (int)ParseNumber(value),
+            FieldType.Double => (double)ParseNumber(value),
             FieldType.Bool => value.GetValue<bool>(),
             _ => throw new ArgumentException($"Field {field.FullName} has a type that is not supported in remote messages."),
         };
 
     // Parse the text, because a JsonValue returns only the CLR type that it was created from.
-    private static decimal NumberOf(JsonNode value) =>
+    private static decimal ParseNumber(JsonNode value) =>
         decimal.Parse(value.ToJsonString(), System.Globalization.NumberStyles.Float, System.Globalization.CultureInfo.InvariantCulture);
 }

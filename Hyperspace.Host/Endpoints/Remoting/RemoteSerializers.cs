@@ -18,17 +18,17 @@ internal static class RemoteSerializers
         $$"""
             akka.actor {
               serializers {
-                json = "{{Name<NoJson>()}}"
-                proto = "{{Name<RequestSerializer>()}}"
-                daemon-create = "{{Name<NoRemoteDeployment>()}}"
-                akka-system-msg = "{{Name<NoSystemMessages>()}}"
-                akka-misc = "{{Name<IdentifySerializer>()}}"
+                json = "{{GetTypeName<DisabledJsonSerializer>()}}"
+                proto = "{{GetTypeName<RequestSerializer>()}}"
+                daemon-create = "{{GetTypeName<DisabledDeploymentSerializer>()}}"
+                akka-system-msg = "{{GetTypeName<DisabledSystemMessageSerializer>()}}"
+                akka-misc = "{{GetTypeName<IdentifySerializer>()}}"
               }
               serialization-settings.allow-unregistered-types = off
             }
             """;
 
-    private static string Name<T>() => $"{typeof(T).FullName}, {typeof(T).Assembly.GetName().Name}";
+    private static string GetTypeName<T>() => $"{typeof(T).FullName}, {typeof(T).Assembly.GetName().Name}";
 }
 
 /// <summary>Deserializes remote requests and serializes their responses.</summary>
@@ -36,7 +36,7 @@ internal sealed class RequestSerializer(ExtendedActorSystem system) : Serializer
 {
     public override int Identifier => 2;
 
-    public override string Manifest(object o) => RemoteMessages.NameOf(o.GetType());
+    public override string Manifest(object o) => RemoteMessages.GetName(o.GetType());
 
     public override byte[] ToBinary(object obj) => ((IMessage)obj).ToByteArray();
 
@@ -49,20 +49,20 @@ internal sealed class RequestSerializer(ExtendedActorSystem system) : Serializer
 /// <summary>Deserializes only Identify and ActorIdentity, and rejects the other messages that Akka handles under this serializer identifier.</summary>
 internal sealed class IdentifySerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    private readonly MiscMessageSerializer _akkas = new(system);
+    private readonly MiscMessageSerializer _inner = new(system);
 
-    public override int Identifier => _akkas.Identifier;
+    public override int Identifier => _inner.Identifier;
 
-    public override string Manifest(object o) => _akkas.Manifest(o);
+    public override string Manifest(object o) => _inner.Manifest(o);
 
-    public override byte[] ToBinary(object obj) => _akkas.ToBinary(obj);
+    public override byte[] ToBinary(object obj) => _inner.ToBinary(obj);
 
     public override object FromBinary(byte[] bytes, string manifest) =>
-        manifest is "ID" or "AID" ? _akkas.FromBinary(bytes, manifest) : throw new SerializationException("This message type is not accepted from remote actor systems.");
+        manifest is "ID" or "AID" ? _inner.FromBinary(bytes, manifest) : throw new SerializationException("This message type is not accepted from remote actor systems.");
 }
 
 /// <summary>The base class for serializers that reject every message in both directions.</summary>
-internal abstract class NoSerializer(ExtendedActorSystem system) : Serializer(system)
+internal abstract class RejectingSerializer(ExtendedActorSystem system) : Serializer(system)
 {
     public override bool IncludeManifest => false;
 
@@ -72,23 +72,23 @@ internal abstract class NoSerializer(ExtendedActorSystem system) : Serializer(sy
 }
 
 /// <summary>Disables Akka's JSON serializer, which can instantiate any type by name.</summary>
-internal sealed class NoJson : NoSerializer
+internal sealed class DisabledJsonSerializer : RejectingSerializer
 {
     /// <summary>Creates the serializer. Akka passes the settings of the serializer that this one replaces.</summary>
-    public NoJson(ExtendedActorSystem system, Config settings)
+    public DisabledJsonSerializer(ExtendedActorSystem system, Config settings)
         : base(system) => _ = settings;
 
     public override int Identifier => 1;
 }
 
 /// <summary>Disables remote deployment, which would let clients start actors in this process.</summary>
-internal sealed class NoRemoteDeployment(ExtendedActorSystem system) : NoSerializer(system)
+internal sealed class DisabledDeploymentSerializer(ExtendedActorSystem system) : RejectingSerializer(system)
 {
     public override int Identifier => 3;
 }
 
 /// <summary>Disables remote system messages, which are used for supervision and death watch.</summary>
-internal sealed class NoSystemMessages(ExtendedActorSystem system) : NoSerializer(system)
+internal sealed class DisabledSystemMessageSerializer(ExtendedActorSystem system) : RejectingSerializer(system)
 {
     public override int Identifier => 22;
 }

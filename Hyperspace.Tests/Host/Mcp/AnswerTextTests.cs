@@ -20,11 +20,11 @@ public class AnswerTextTests
     public void Parts_stay_within_the_client_token_limit_and_concatenate_to_the_original(string kind, string text)
     {
         var whole = string.Concat(Enumerable.Repeat(text, 200_000 / text.Length));
-        var parts = AnswerText.Parts(whole);
+        var parts = McpResultSplitter.Split(whole);
         Assert.True(parts.Count > 1, kind);
         Assert.Equal(whole, string.Concat(parts));
         Assert.All(parts, part => Assert.InRange(TokenCounter.Count(part), 1, 25_000));
-        Assert.Equal(["short"], AnswerText.Parts("short"));
-        Assert.Equal([""], AnswerText.Parts(""));
+        Assert.Equal(["short"], McpResultSplitter.Split("short"));
+        Assert.Equal([""], McpResultSplitter.Split(""));
     }
 }

@@ -16,7 +16,7 @@ public sealed partial class McpEndpointTests(PeerProcessFixture buyer, PaidPeerF
         IClassFixture<PaidPeerFixture>,
         IAsyncLifetime
 {
-    private readonly string _run = AgentRuns.NewId();
+    private readonly string _run = AgentRunCache.NewId();
     private int _served;
 
     public async Task InitializeAsync()
@@ -86,9 +86,9 @@ public sealed partial class McpEndpointTests(PeerProcessFixture buyer, PaidPeerF
 
         // The remaining budget also survives when the peer no longer has the run in memory, such as after a restart.
         using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = buyer.DataDirectory });
-        using var others = new AgentRuns(api);
-        var run = others.Get(_run, AgentRuns.DefaultBudget);
-        Assert.Equal(0.99m, (await run.Api.CallAsync(new Client.Api.StateGet(await run.SessionAsync(default)))).Budget.Remaining);
+        using var others = new AgentRunCache(api);
+        var run = others.GetOrCreate(_run, AgentRunCache.DefaultBudget);
+        Assert.Equal(0.99m, (await run.Api.CallAsync(new Client.Api.StateGet(await run.GetSessionIdAsync(default)))).Budget.Remaining);
     }
 
     [Fact]
@@ -170,8 +170,8 @@ public sealed partial class McpEndpointTests(PeerProcessFixture buyer, PaidPeerF
 
         // Simulate a payment that started before a restart. The 'unfinished' value identifies it, so it is not paid again.
         using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = buyer.DataDirectory });
-        using var others = new AgentRuns(api);
-        var session = await others.Get(_run, AgentRuns.DefaultBudget).SessionAsync(default);
+        using var others = new AgentRunCache(api);
+        var session = await others.GetOrCreate(_run, AgentRunCache.DefaultBudget).GetSessionIdAsync(default);
         var channel = (await api.CallAsync(new Client.Api.MicropaymentsChannelList())).First(c =>
             c is { Side: "payer", Phase: "open" } && c.PeerId == seller.PeerId.ToString()
         );
@@ -209,7 +209,7 @@ public sealed partial class McpEndpointTests(PeerProcessFixture buyer, PaidPeerF
             var call = Call("long");
             call["part"] = part;
             var content = (await client.CallToolAsync("call_tool", call)).Content.Cast<TextContentBlock>().ToList();
-            Assert.InRange(content[0].Text.Length, 1, 2 * AnswerText.MaxTokens);
+            Assert.InRange(content[0].Text.Length, 1, 2 * McpResultSplitter.MaxTokens);
             text += content[0].Text;
             more = content.Count > 1;
         }
@@ -290,7 +290,7 @@ public sealed partial class McpEndpointTests(PeerProcessFixture buyer, PaidPeerF
     public async Task Stdio_proxy_returns_the_same_initialize_result_as_the_peer()
     {
         await using var client = await ConnectAsync(_run);
-        var greeting = McpGreeting.Initialized(client.NegotiatedProtocolVersion);
+        var greeting = McpHandshake.CreateInitializeResult(client.NegotiatedProtocolVersion);
         Assert.Equal(greeting["capabilities"]!.ToJsonString(), JsonSerializer.Serialize(client.ServerCapabilities, McpJsonUtilities.DefaultOptions));
         Assert.Equal(greeting["instructions"]!.ToString(), client.ServerInstructions);
         Assert.Equal(greeting["serverInfo"]!.ToJsonString(), JsonSerializer.Serialize(client.ServerInfo, McpJsonUtilities.DefaultOptions));

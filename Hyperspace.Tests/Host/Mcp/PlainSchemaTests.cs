@@ -18,5 +18,5 @@ public class PlainSchemaTests
     [InlineData("""{"type":"object","properties":{"type":{"type":"string"}}}""", """{"type":"object","properties":{"type":{"type":"string"}}}""")]
     [InlineData("""{"type":"object","properties":{"any":true,"b":{"type":"string"}}}""", """{"type":"object","properties":{"any":{},"b":{"type":"string"}}}""")]
     public void Union_types_and_top_level_alternatives_are_removed(string? schema, string plain) =>
-        Assert.Equal(plain, PlainSchema.Of(schema is null ? null : JsonElement.Parse(schema)).ToJsonString());
+        Assert.Equal(plain, McpSchemaSimplifier.ToCompatibleSchema(schema is null ? null : JsonElement.Parse(schema)).ToJsonString());
 }

@@ -16,7 +16,7 @@ public class InputLinesTests
         var input = bytes.Get.Select(b => (byte)(b % 4 == 0 ? '\n' : 'a' + (b % 4))).ToArray();
         var expected = System.Text.Encoding.ASCII.GetString(input).Split('\n').Where(l => l.Length > 0).Select(l => l.Length > Max ? null : l);
         using var stream = new Pieces(input, piece.Get);
-        var read = InputLines.Read(stream, Max).Select(l => l is null ? null : System.Text.Encoding.ASCII.GetString(l));
+        var read = BoundedLineReader.Read(stream, Max).Select(l => l is null ? null : System.Text.Encoding.ASCII.GetString(l));
         return expected.SequenceEqual(read).ToProperty();
     }
 

@@ -70,7 +70,7 @@ public class NetSessionTests
     public async Task Oversized_line_is_skipped_and_the_next_line_is_processed()
     {
         using var output = new MemoryStream();
-        await RunAsync(new string('x', NetSession.MaxLine + 1) + "\n{\"id\":1,\"cmd\":\"peers\"}\n{\"id\":2,\"cmd\":\"quit\"}", output);
+        await RunAsync(new string('x', NetSession.MaxLineBytes + 1) + "\n{\"id\":1,\"cmd\":\"peers\"}\n{\"id\":2,\"cmd\":\"quit\"}", output);
         var lines = Lines(output);
         Assert.Contains("The line exceeds", lines[1].GetProperty("error").GetString(), StringComparison.Ordinal);
         Assert.Contains(lines, l => l.GetRawText() == """{"id":1,"ok":true,"peers":[]}""");

@@ -11,9 +11,9 @@ namespace Hyperspace.Host.Api.JsonRpc.Contract;
 /// <summary>Metadata for an API record, read from its constructor. This is the single source for request parsing, result schemas and documentation.</summary>
 internal sealed class ApiRecord
 {
-    private static readonly ConcurrentDictionary<Type, ApiRecord> Known = new();
+    private static readonly ConcurrentDictionary<Type, ApiRecord> Cache = new();
     private readonly ConstructorInvoker _constructor;
-    private readonly Dictionary<string, int> _places;
+    private readonly Dictionary<string, int> _indexByName;
 
     private ApiRecord(Type type)
     {
@@ -21,9 +21,9 @@ internal sealed class ApiRecord
         _constructor = ConstructorInvoker.Create(constructor);
         Type = type;
         Members = [.. constructor.GetParameters().Select(p => new ApiMember(type, p))];
-        _places = Members.Index().ToDictionary(m => m.Item.Name, m => m.Index, StringComparer.Ordinal);
-        TakenBack = type.GetCustomAttribute<TakesBackAttribute>()
-            ?.Answers.SelectMany(answer => Of(answer).Members)
+        _indexByName = Members.Index().ToDictionary(m => m.Item.Name, m => m.Index, StringComparer.Ordinal);
+        IgnoredNames = type.GetCustomAttribute<TakesBackAttribute>()
+            ?.Answers.SelectMany(resultType => For(resultType).Members)
             .Select(m => m.Name)
             .Except(Members.Select(m => m.Name))
             .ToHashSet(StringComparer.Ordinal)
@@ -37,7 +37,7 @@ internal sealed class ApiRecord
     public string Name => Type.Name;
 
     /// <summary>The summary from the record's doc comment.</summary>
-    public string Summary => DocComments.SummaryOf(Type);
+    public string Summary => DocComments.GetSummary(Type);
 
     /// <summary>The record's members, in constructor order.</summary>
     public IReadOnlyList<ApiMember> Members { get; }
@@ -45,21 +45,21 @@ internal sealed class ApiRecord
     /// <summary>
     /// The extra property names of results that can be passed back as this record. Requests may contain these properties, and they are ignored.
     /// </summary>
-    public IReadOnlySet<string> TakenBack { get; }
+    public IReadOnlySet<string> IgnoredNames { get; }
 
     /// <summary>Returns the cached metadata for a record type.</summary>
-    public static ApiRecord Of(Type type) => Known.GetOrAdd(type, t => new ApiRecord(t));
+    public static ApiRecord For(Type type) => Cache.GetOrAdd(type, t => new ApiRecord(t));
 
     /// <summary>Returns whether a type is a record of the API contract.</summary>
-    public static bool Is(Type type) => type.Assembly == typeof(MethodAttribute).Assembly && type is { IsClass: true, IsGenericType: false };
+    public static bool IsRecordType(Type type) => type.Assembly == typeof(MethodAttribute).Assembly && type is { IsClass: true, IsGenericType: false };
 
     /// <summary>Returns a member's help text for use in CLI help.</summary>
     /// <param name="member">The member's C# name.</param>
-    public static string HelpOf<TRequest>(string member) =>
-        Of(typeof(TRequest)).Members.Single(m => m.Name.Equals(member, StringComparison.OrdinalIgnoreCase)).Help;
+    public static string GetHelp<TRequest>(string member) =>
+        For(typeof(TRequest)).Members.Single(m => m.Name.Equals(member, StringComparison.OrdinalIgnoreCase)).Help;
 
     /// <summary>Finds the index in <see cref="Members"/> of the member with the given JSON name.</summary>
-    public bool TryFind(string name, out int place) => _places.TryGetValue(name, out place);
+    public bool TryFind(string name, out int index) => _indexByName.TryGetValue(name, out index);
 
     /// <summary>Creates an instance of the record from its members' values.</summary>
     public object Create(object?[] values) => _constructor.Invoke(values.AsSpan());
@@ -80,7 +80,7 @@ internal sealed class ApiMember
         Name = property.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name ?? JsonNamingPolicy.CamelCase.ConvertName(parameter.Name!);
         IsRequired = !parameter.HasDefaultValue;
         Default = IsRequired ? null : parameter.DefaultValue;
-        IsLeftOut = property.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition == JsonIgnoreCondition.WhenWritingNull;
+        IsOmittedWhenNull = property.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition == JsonIgnoreCondition.WhenWritingNull;
         IsIdempotencyKey = parameter.GetCustomAttribute<IdempotencyKeyAttribute>() is not null;
         IsObject = parameter.GetCustomAttribute<JsonObjectAttribute>() is not null;
         MinLength = parameter.GetCustomAttribute<LengthAttribute>()?.MinimumLength ?? 0;
@@ -88,7 +88,7 @@ internal sealed class ApiMember
         MaxItemLength = parameter.GetCustomAttribute<MaxItemLengthAttribute>()?.Length;
         Range = parameter.GetCustomAttribute<RangeAttribute>();
         Pattern = parameter.GetCustomAttribute<RegularExpressionAttribute>();
-        Allowed = parameter.GetCustomAttribute<AllowedValuesAttribute>()?.Values;
+        AllowedValues = parameter.GetCustomAttribute<AllowedValuesAttribute>()?.Values;
         lock (Nullability)
         {
             IsNullable = Nullability.Create(parameter).ReadState == NullabilityState.Nullable;
@@ -102,7 +102,7 @@ internal sealed class ApiMember
     public Type Type { get; }
 
     /// <summary>The description from the member's doc comment.</summary>
-    public string Description => DocComments.ParameterOf(_record, _parameter.Name!);
+    public string Description => DocComments.GetParameterDescription(_record, _parameter.Name!);
 
     /// <summary>The member's description, followed by its range and default value.</summary>
     public string Help
@@ -110,9 +110,9 @@ internal sealed class ApiMember
         get
         {
             var bounds = Range is { } range ? string.Create(CultureInfo.InvariantCulture, $"range: {range.Minimum} to {range.Maximum}") : "";
-            var unlessGiven = Default is { } value ? $"default: {value as string ?? JsonSerializer.Serialize(value)}" : "";
-            var more = string.Join("; ", new[] { bounds, unlessGiven }.Where(s => s.Length > 0));
-            return more.Length == 0 ? Description : $"{Description} {char.ToUpperInvariant(more[0])}{more[1..]}.";
+            var defaultText = Default is { } value ? $"default: {value as string ?? JsonSerializer.Serialize(value)}" : "";
+            var details = string.Join("; ", new[] { bounds, defaultText }.Where(s => s.Length > 0));
+            return details.Length == 0 ? Description : $"{Description} {char.ToUpperInvariant(details[0])}{details[1..]}.";
         }
     }
 
@@ -126,7 +126,7 @@ internal sealed class ApiMember
     public bool IsNullable { get; }
 
     /// <summary>Whether a result omits the member instead of writing null.</summary>
-    public bool IsLeftOut { get; }
+    public bool IsOmittedWhenNull { get; }
 
     /// <summary>Whether the member is an idempotency key, so that the call executes once no matter how often it is sent.</summary>
     public bool IsIdempotencyKey { get; }
@@ -150,5 +150,5 @@ internal sealed class ApiMember
     public RegularExpressionAttribute? Pattern { get; }
 
     /// <summary>The allowed values, or null if the value is unrestricted.</summary>
-    public IReadOnlyList<object?>? Allowed { get; }
+    public IReadOnlyList<object?>? AllowedValues { get; }
 }

@@ -9,7 +9,7 @@ namespace Hyperspace.Host.Api.JsonRpc.Contract;
 internal static class ApiSchemas
 {
     /// <summary>Returns the records that are reachable from the given types, sorted by name.</summary>
-    public static IReadOnlyList<ApiRecord> RecordsIn(IEnumerable<Type> types)
+    public static IReadOnlyList<ApiRecord> CollectRecords(IEnumerable<Type> types)
     {
         var found = new Dictionary<string, ApiRecord>(StringComparer.Ordinal);
         foreach (var type in types)
@@ -26,9 +26,9 @@ internal static class ApiSchemas
                 Add(inner);
             }
 
-            if (ApiRecord.Is(type) && found.TryAdd(type.Name, ApiRecord.Of(type)))
+            if (ApiRecord.IsRecordType(type) && found.TryAdd(type.Name, ApiRecord.For(type)))
             {
-                foreach (var member in ApiRecord.Of(type).Members)
+                foreach (var member in ApiRecord.For(type).Members)
                 {
                     Add(member.Type);
                 }
@@ -38,22 +38,22 @@ internal static class ApiSchemas
 
     /// <summary>Creates the schema definition of a record.</summary>
     /// <param name="record">The record.</param>
-    /// <param name="isTaken">Whether the record is used in requests rather than results.</param>
-    public static JsonObject Of(ApiRecord record, bool isTaken) =>
+    /// <param name="isRequest">Whether the record is used in requests rather than results.</param>
+    public static JsonObject CreateSchema(ApiRecord record, bool isRequest) =>
         new()
         {
             ["type"] = "object",
             ["description"] = record.Summary,
-            ["properties"] = new JsonObject(record.Members.Select(m => KeyValuePair.Create(m.Name, (JsonNode?)Of(m, isTaken)))),
+            ["properties"] = new JsonObject(record.Members.Select(m => KeyValuePair.Create(m.Name, (JsonNode?)CreateSchema(m, isRequest)))),
             ["required"] = new JsonArray([.. record.Members.Where(m => m.IsRequired).Select(m => (JsonNode?)m.Name)]),
         };
 
     /// <summary>Creates the schema of a member, including its constraints and default value.</summary>
     /// <param name="member">The member.</param>
-    /// <param name="isTaken">Whether the member is used in requests, which can pass amounts as strings.</param>
-    public static JsonObject Of(ApiMember member, bool isTaken)
+    /// <param name="isRequest">Whether the member is used in requests, which can pass amounts as strings.</param>
+    public static JsonObject CreateSchema(ApiMember member, bool isRequest)
     {
-        var schema = isTaken && member.Type == typeof(decimal) ? new JsonObject { ["type"] = new JsonArray("number", "string") } : Of(member.Type);
+        var schema = isRequest && member.Type == typeof(decimal) ? new JsonObject { ["type"] = new JsonArray("number", "string") } : CreateSchema(member.Type);
         if (member.IsObject)
         {
             schema["type"] = "object";
@@ -69,11 +69,11 @@ internal static class ApiSchemas
         Add("pattern", member.Pattern?.Pattern);
         Add("minimum", member.Range?.Minimum);
         Add("maximum", member.Range?.Maximum);
-        Add("enum", member.Allowed);
+        Add("enum", member.AllowedValues);
         Add("default", member.Default);
-        if (!isTaken && member.IsNullable && !member.IsLeftOut && schema.Count > 0)
+        if (!isRequest && member.IsNullable && !member.IsOmittedWhenNull && schema.Count > 0)
         {
-            schema = new JsonObject { ["anyOf"] = new JsonArray(schema, Typed("null")) };
+            schema = new JsonObject { ["anyOf"] = new JsonArray(schema, CreateTypeSchema("null")) };
         }
 
         schema["description"] = member.Description;
@@ -89,34 +89,34 @@ internal static class ApiSchemas
     }
 
     /// <summary>Creates the schema of a type. For a record, the schema is a reference to its definition.</summary>
-    public static JsonObject Of(Type type) =>
+    public static JsonObject CreateSchema(Type type) =>
         type switch
         {
-            _ when type == typeof(string) => Typed("string"),
+            _ when type == typeof(string) => CreateTypeSchema("string"),
             _ when type == typeof(DateTimeOffset) => new JsonObject { ["type"] = "string", ["format"] = "date-time" },
             _ when type == typeof(byte[]) => new JsonObject { ["type"] = "string", ["contentEncoding"] = "base64" },
-            _ when type == typeof(bool) => Typed("boolean"),
-            _ when type == typeof(int) || type == typeof(long) || type == typeof(ulong) => Typed("integer"),
-            _ when type == typeof(double) || type == typeof(decimal) => Typed("number"),
+            _ when type == typeof(bool) => CreateTypeSchema("boolean"),
+            _ when type == typeof(int) || type == typeof(long) || type == typeof(ulong) => CreateTypeSchema("integer"),
+            _ when type == typeof(double) || type == typeof(decimal) => CreateTypeSchema("number"),
             _ when type == typeof(ExactNumber) => new JsonObject { ["type"] = new JsonArray("number", "string") },
             _ when type == typeof(JsonElement) => [],
-            _ when ApiRecord.Is(type) => new JsonObject { ["$ref"] = "#/components/schemas/" + type.Name },
+            _ when ApiRecord.IsRecordType(type) => new JsonObject { ["$ref"] = "#/components/schemas/" + type.Name },
             { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(IReadOnlyList<>) => new JsonObject
             {
                 ["type"] = "array",
-                ["items"] = Of(type.GetGenericArguments()[0]),
+                ["items"] = CreateSchema(type.GetGenericArguments()[0]),
             },
             { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>) => new JsonObject
             {
                 ["type"] = "object",
-                ["additionalProperties"] = Of(type.GetGenericArguments()[1]),
+                ["additionalProperties"] = CreateSchema(type.GetGenericArguments()[1]),
             },
             { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(Either<,>) => new JsonObject
             {
-                ["oneOf"] = new JsonArray([.. type.GetGenericArguments().Select(t => (JsonNode?)Of(t))]),
+                ["oneOf"] = new JsonArray([.. type.GetGenericArguments().Select(t => (JsonNode?)CreateSchema(t))]),
             },
             _ => throw new NotSupportedException($"No JSON Schema mapping exists for type {type.Name}. Add one to ApiSchemas."),
         };
 
-    private static JsonObject Typed(string name) => new() { ["type"] = name };
+    private static JsonObject CreateTypeSchema(string name) => new() { ["type"] = name };
 }

@@ -10,17 +10,17 @@ internal static partial class DocComments
     private static readonly Lazy<FrozenDictionary<string, XElement>> Members = new(Load);
 
     /// <summary>Returns a record's summary as plain text.</summary>
-    public static string SummaryOf(Type record) => Plain(Of(record).Element("summary"));
+    public static string GetSummary(Type record) => ToPlainText(GetElement(record).Element("summary"));
 
     /// <summary>Returns the description of a record's parameter as plain text.</summary>
-    public static string ParameterOf(Type record, string name) => Plain(Of(record).Elements("param").FirstOrDefault(p => p.Attribute("name")?.Value == name));
+    public static string GetParameterDescription(Type record, string name) => ToPlainText(GetElement(record).Elements("param").FirstOrDefault(p => p.Attribute("name")?.Value == name));
 
-    private static XElement Of(Type record) =>
+    private static XElement GetElement(Type record) =>
         Members.Value.TryGetValue("T:" + record.FullName, out var member)
             ? member
             : throw new InvalidOperationException($"{record.Name} has no doc comment, or {record.Assembly.GetName().Name}.xml is out of date.");
 
-    private static string Plain(XElement? text) =>
+    private static string ToPlainText(XElement? text) =>
         text is null
             ? ""
             : Spaces()

@@ -17,7 +17,7 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
     public const int InternalError = -32603;
 
     // A code's number must never change, because clients can branch on either. Append new codes at the end.
-    private static readonly string[] Numbered =
+    private static readonly string[] CodesInNumberOrder =
     [
         ErrorCodes.Internal,
         ErrorCodes.BudgetExceeded,
@@ -58,11 +58,11 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
 
     public string? StableCode { get; } = stableCode;
 
-    public static IEnumerable<(int Number, string Code)> Table => Numbered.Select(code => (NumberOf(code), code));
+    public static IEnumerable<(int Number, string Code)> Table => CodesInNumberOrder.Select(code => (GetErrorNumber(code), code));
 
-    public static JsonRpcException Refused(Refusal refusal) => new(NumberOf(refusal.Code), refusal.Message, refusal.Code, refusal.Data);
+    public static JsonRpcException FromRefusal(Refusal refusal) => new(GetErrorNumber(refusal.Code), refusal.Message, refusal.Code, refusal.Data);
 
-    public static JsonRpcException BadParams(string message) => Refused(new Refusal(ErrorCodes.InvalidParams, message));
+    public static JsonRpcException BadParams(string message) => FromRefusal(new Refusal(ErrorCodes.InvalidParams, message));
 
     public JsonObject ToJson()
     {
@@ -81,11 +81,11 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
     /// Returns the JSON-RPC number for an error code. Errors that JSON-RPC defines keep their standard number wherever they originate. An unknown code maps to
     /// the internal error number.
     /// </summary>
-    private static int NumberOf(string code) =>
+    private static int GetErrorNumber(string code) =>
         code switch
         {
             ErrorCodes.InvalidParams => InvalidParams,
             ErrorCodes.Internal => InternalError,
-            _ => Array.IndexOf(Numbered, code) is >= 0 and var index ? -32000 - index : InternalError,
+            _ => Array.IndexOf(CodesInNumberOrder, code) is >= 0 and var index ? -32000 - index : InternalError,
         };
 }

@@ -32,11 +32,11 @@ internal static class RequestReader
             foreach (var parameter in json.EnumerateObject())
             {
                 var name = parameter.Name;
-                if (record.TryFind(name, out var place))
+                if (record.TryFind(name, out var index))
                 {
-                    given[place] = parameter.Value;
+                    given[index] = parameter.Value;
                 }
-                else if (!record.TakenBack.Contains(name) && (path.Length > 0 || name != Meta))
+                else if (!record.IgnoredNames.Contains(name) && (path.Length > 0 || name != Meta))
                 {
                     throw JsonRpcException.BadParams(NameSuggestions.Validate([name], [.. record.Members.Select(m => m.Name)], "parameter", prefix)!);
                 }
@@ -48,60 +48,60 @@ internal static class RequestReader
         {
             var member = record.Members[i];
             values[i] =
-                given[i] is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } value ? Value(member, member.Type, value, prefix + member.Name)
-                : member.IsRequired ? throw JsonRpcException.BadParams($"Missing required parameter '{prefix}{member.Name}': expected {Expected(member, member.Type)}.")
+                given[i] is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } value ? ReadValue(member, member.Type, value, prefix + member.Name)
+                : member.IsRequired ? throw JsonRpcException.BadParams($"Missing required parameter '{prefix}{member.Name}': expected {DescribeExpected(member, member.Type)}.")
                 : member.Default;
         }
 
         return record.Create(values);
     }
 
-    private static object Value(ApiMember member, Type type, JsonElement value, string path) =>
+    private static object ReadValue(ApiMember member, Type type, JsonElement value, string path) =>
         type switch
         {
-            _ when type == typeof(string) => Text(member, value, path, member.MaxLength ?? DefaultMaxText),
+            _ when type == typeof(string) => ReadString(member, value, path, member.MaxLength ?? DefaultMaxText),
             _ when type == typeof(bool) && value.ValueKind is JsonValueKind.True or JsonValueKind.False => value.GetBoolean(),
-            _ when type == typeof(int) && WholeOf(value) is { } number && IsAllowed(member, number) => number,
+            _ when type == typeof(int) && ReadInteger(value) is { } number && IsAllowed(member, number) => number,
             _ when type == typeof(double) && value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var number) && IsAllowed(member, number) =>
                 number,
-            _ when type == typeof(decimal) => AmountOf(member, value, path),
+            _ when type == typeof(decimal) => ReadAmount(member, value, path),
             _ when type == typeof(DateTimeOffset) && value.ValueKind == JsonValueKind.String && value.TryGetDateTimeOffset(out var time) => time,
-            _ when type == typeof(byte[]) && value.ValueKind == JsonValueKind.String && value.TryGetBytesFromBase64(out var bytes) => Within(
+            _ when type == typeof(byte[]) && value.ValueKind == JsonValueKind.String && value.TryGetBytesFromBase64(out var bytes) => ValidateLength(
                 bytes,
                 bytes.Length,
                 "bytes",
                 member.MaxLength,
                 path
             ),
-            _ when type == typeof(JsonElement) => Json(member, value, path),
-            _ when ItemsOf(type) is { } item => List(member, item, value, path),
-            _ when type == typeof(IReadOnlyDictionary<string, string>) => Map(member, value, path),
-            _ when ApiRecord.Is(type) && value.ValueKind == JsonValueKind.Object => Read(ApiRecord.Of(type), value, path),
-            _ => throw Wrong(member, type, path),
+            _ when type == typeof(JsonElement) => ReadJson(member, value, path),
+            _ when GetItemType(type) is { } item => ReadList(member, item, value, path),
+            _ when type == typeof(IReadOnlyDictionary<string, string>) => ReadMap(member, value, path),
+            _ when ApiRecord.IsRecordType(type) && value.ValueKind == JsonValueKind.Object => Read(ApiRecord.For(type), value, path),
+            _ => throw CreateInvalidValueError(member, type, path),
         };
 
-    private static string Text(ApiMember member, JsonElement value, string path, int most)
+    private static string ReadString(ApiMember member, JsonElement value, string path, int maxLength)
     {
         if (value.ValueKind != JsonValueKind.String)
         {
-            throw Wrong(member, typeof(string), path);
+            throw CreateInvalidValueError(member, typeof(string), path);
         }
 
         var text = value.GetString()!;
-        Within(text, text.Length, "characters", most, path);
+        ValidateLength(text, text.Length, "characters", maxLength, path);
         return text.Length >= member.MinLength && IsAllowed(member, text) && member.Pattern?.IsValid(text) != false
             ? text
-            : throw Wrong(member, typeof(string), path);
+            : throw CreateInvalidValueError(member, typeof(string), path);
     }
 
-    private static object Json(ApiMember member, JsonElement value, string path)
+    private static object ReadJson(ApiMember member, JsonElement value, string path)
     {
         if (member.IsObject && value.ValueKind != JsonValueKind.Object)
         {
-            throw Wrong(member, typeof(JsonElement), path);
+            throw CreateInvalidValueError(member, typeof(JsonElement), path);
         }
 
-        return Within(
+        return ValidateLength(
             value,
             value.ValueKind == JsonValueKind.String ? value.GetString()!.Length : value.GetRawText().Length,
             "characters",
@@ -110,21 +110,21 @@ internal static class RequestReader
         );
     }
 
-    private static object List(ApiMember member, Type item, JsonElement value, string path)
+    private static object ReadList(ApiMember member, Type item, JsonElement value, string path)
     {
         if (value.ValueKind != JsonValueKind.Array)
         {
-            throw Wrong(member, member.Type, path);
+            throw CreateInvalidValueError(member, member.Type, path);
         }
 
-        Within(value, value.GetArrayLength(), "items", member.MaxLength ?? DefaultMaxItems, path);
+        ValidateLength(value, value.GetArrayLength(), "items", member.MaxLength ?? DefaultMaxItems, path);
         var items = Array.CreateInstance(item, value.GetArrayLength());
         var i = 0;
         foreach (var element in value.EnumerateArray())
         {
             var at = $"{path}[{i}]";
             items.SetValue(
-                item == typeof(string) ? Text(member, element, at, member.MaxItemLength ?? DefaultMaxItemText) : Value(member, item, element, at),
+                item == typeof(string) ? ReadString(member, element, at, member.MaxItemLength ?? DefaultMaxItemText) : ReadValue(member, item, element, at),
                 i++
             );
         }
@@ -132,34 +132,34 @@ internal static class RequestReader
         return items;
     }
 
-    private static Dictionary<string, string> Map(ApiMember member, JsonElement value, string path)
+    private static Dictionary<string, string> ReadMap(ApiMember member, JsonElement value, string path)
     {
         if (value.ValueKind != JsonValueKind.Object)
         {
-            throw Wrong(member, member.Type, path);
+            throw CreateInvalidValueError(member, member.Type, path);
         }
 
         var map = value
             .EnumerateObject()
-            .ToDictionary(p => p.Name, p => Text(member, p.Value, $"{path}.{p.Name}", member.MaxItemLength ?? DefaultMaxText), StringComparer.Ordinal);
-        return Within(map, map.Count, "entries", member.MaxLength ?? DefaultMaxItems, path);
+            .ToDictionary(p => p.Name, p => ReadString(member, p.Value, $"{path}.{p.Name}", member.MaxItemLength ?? DefaultMaxText), StringComparer.Ordinal);
+        return ValidateLength(map, map.Count, "entries", member.MaxLength ?? DefaultMaxItems, path);
     }
 
     /// <summary>Parses an amount from a JSON number or a decimal string. The validation rules are the same for every currency.</summary>
-    private static object AmountOf(ApiMember member, JsonElement value, string path)
+    private static object ReadAmount(ApiMember member, JsonElement value, string path)
     {
         var (amount, error) = (default(Amount), "");
         var isAmount = value.ValueKind switch
         {
             JsonValueKind.Number => Amount.TryParseJsonNumber(value.GetRawText(), Currency.Usdc, out amount, out error),
             JsonValueKind.String => Amount.TryParse(value.GetString(), Currency.Usdc, out amount, out error),
-            _ => throw Wrong(member, typeof(decimal), path),
+            _ => throw CreateInvalidValueError(member, typeof(decimal), path),
         };
-        return isAmount ? amount.ToDecimal() : throw JsonRpcException.Refused(new Refusal(ErrorCodes.InvalidAmount, $"'{path}': {error}"));
+        return isAmount ? amount.ToDecimal() : throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.InvalidAmount, $"'{path}': {error}"));
     }
 
     /// <summary>Parses an integer, or returns null if the value is not one. Accepts forms such as 2.0, as JSON Schema does.</summary>
-    private static int? WholeOf(JsonElement value) =>
+    private static int? ReadInteger(JsonElement value) =>
         value.ValueKind == JsonValueKind.Number
         && value.TryGetDouble(out var number)
         && number is >= int.MinValue and <= int.MaxValue
@@ -168,39 +168,39 @@ internal static class RequestReader
             : null;
 
     private static bool IsAllowed(ApiMember member, object value) =>
-        (member.Allowed is null || member.Allowed.Contains(value)) && member.Range?.IsValid(value) != false;
+        (member.AllowedValues is null || member.AllowedValues.Contains(value)) && member.Range?.IsValid(value) != false;
 
-    private static T Within<T>(T value, int count, string what, int? most, string path) =>
-        count <= most ? value : throw JsonRpcException.BadParams($"'{path}' has {count} {what}; the maximum is {most}.");
+    private static T ValidateLength<T>(T value, int count, string unit, int? maxLength, string path) =>
+        count <= maxLength ? value : throw JsonRpcException.BadParams($"'{path}' has {count} {unit}; the maximum is {maxLength}.");
 
-    private static JsonRpcException Wrong(ApiMember member, Type type, string path) =>
-        JsonRpcException.BadParams($"'{path}' must be {Expected(member, type)}.{(member.Allowed is null ? "" : " " + member.Description)}");
+    private static JsonRpcException CreateInvalidValueError(ApiMember member, Type type, string path) =>
+        JsonRpcException.BadParams($"'{path}' must be {DescribeExpected(member, type)}.{(member.AllowedValues is null ? "" : " " + member.Description)}");
 
     /// <summary>Describes a member's expected value, for use at the end of an error message.</summary>
-    private static string Expected(ApiMember member, Type type) =>
+    private static string DescribeExpected(ApiMember member, Type type) =>
         type switch
         {
-            _ when member.Allowed is { } allowed => string.Join(
+            _ when member.AllowedValues is { } allowed => string.Join(
                 " or ",
                 allowed.Select(a => a is string ? $"\"{a}\"" : Convert.ToString(a, CultureInfo.InvariantCulture))
             ),
             _ when member.Pattern is { } pattern => pattern.FormatErrorMessage(member.Name),
             _ when type == typeof(string) => member.MinLength > 0 ? $"a string of {member.MinLength} to {member.MaxLength} characters" : "a string",
             _ when type == typeof(bool) => "true or false",
-            _ when type == typeof(int) => "an integer" + Span(member),
-            _ when type == typeof(double) => "a number" + Span(member),
+            _ when type == typeof(int) => "an integer" + DescribeRange(member),
+            _ when type == typeof(double) => "a number" + DescribeRange(member),
             _ when type == typeof(decimal) => "an amount (a number or a decimal string)",
             _ when type == typeof(byte[]) => "base64 text",
             _ when type == typeof(DateTimeOffset) => "a timestamp, such as 2026-12-31T23:59:59Z",
             _ when type == typeof(JsonElement) => member.IsObject ? "an object" : "JSON",
-            _ when ItemsOf(type) is { } item => item == typeof(string) ? "an array of strings" : "an array of objects",
+            _ when GetItemType(type) is { } item => item == typeof(string) ? "an array of strings" : "an array of objects",
             _ => "an object",
         };
 
-    private static string Span(ApiMember member) =>
+    private static string DescribeRange(ApiMember member) =>
         member.Range is { } range ? string.Create(CultureInfo.InvariantCulture, $" from {range.Minimum} to {range.Maximum}") : "";
 
     /// <summary>Returns the item type of a list type, or null if the type is not a list.</summary>
-    private static Type? ItemsOf(Type type) =>
+    private static Type? GetItemType(Type type) =>
         type.IsGenericType && type.GetGenericTypeDefinition() == typeof(IReadOnlyList<>) ? type.GetGenericArguments()[0] : null;
 }

@@ -1,0 +1,121 @@
+using System.Net.WebSockets;
+using System.Threading.Channels;
+
+namespace Hyperspace.Host.Api.JsonRpc;
+
+/// <summary>
+/// Serves JSON-RPC on one WebSocket connection. Calls run concurrently up to a limit that includes unsent replies, and a single writer sends all messages. A
+/// slow client can lose notifications but never replies.
+/// </summary>
+internal sealed class JsonRpcSocketConnection(WebSocket socket, CancellationToken aborted) : INotificationSink, IDisposable
+{
+    private readonly CancellationTokenSource _closed = CancellationTokenSource.CreateLinkedTokenSource(aborted);
+    private readonly SemaphoreSlim _callSlots = new(ApiLimits.MaxConcurrentCalls);
+    private readonly Channel<(byte[] Text, bool IsReply)> _outgoing = Channel.CreateBounded<(byte[], bool)>(
+        new BoundedChannelOptions(ApiLimits.MaxQueuedMessages) { SingleReader = true }
+    );
+
+    // Cache the token, because calls can still read it after its source is disposed.
+    public CancellationToken Closed { get; private set; }
+
+    public Subscriptions Subscriptions { get; } = new();
+
+    public bool TryNotify(object notification) => _outgoing.Writer.TryWrite((NotificationSerializer.Serialize(notification), false));
+
+    public async Task RunAsync(JsonRpcDispatcher dispatcher)
+    {
+        Closed = _closed.Token;
+        var writing = WriteAsync();
+        try
+        {
+            while (await ReceiveAsync() is { } message)
+            {
+                await _callSlots.WaitAsync(Closed);
+                _ = ServeAsync(dispatcher, message);
+            }
+        }
+        catch (Exception e) when (e is WebSocketException or OperationCanceledException)
+        {
+            // The client disconnected, so no error can be sent.
+        }
+        finally
+        {
+            await _closed.CancelAsync();
+            _outgoing.Writer.TryComplete();
+            await writing;
+        }
+    }
+
+    public void Dispose() => _closed.Dispose();
+
+    private async Task ServeAsync(JsonRpcDispatcher dispatcher, byte[] message)
+    {
+        var isReplyQueued = false;
+        try
+        {
+            var reply = await dispatcher.DispatchAsync(message, this, Closed);
+            if (reply is not null)
+            {
+                await _outgoing.Writer.WriteAsync((reply, true), Closed);
+                isReplyQueued = true;
+            }
+        }
+        catch (Exception e) when (e is OperationCanceledException or ChannelClosedException)
+        {
+            // The client disconnected before the reply was ready.
+        }
+        finally
+        {
+            if (!isReplyQueued)
+            {
+                _callSlots.Release();
+            }
+        }
+    }
+
+    private async Task<byte[]?> ReceiveAsync()
+    {
+        using var message = new MemoryStream();
+        var buffer = new byte[16 * 1024];
+        while (true)
+        {
+            var part = await socket.ReceiveAsync(buffer, Closed);
+            if (part.MessageType == WebSocketMessageType.Close)
+            {
+                await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, CancellationToken.None);
+                return null;
+            }
+
+            message.Write(buffer, 0, part.Count);
+            if (message.Length > ApiLimits.MaxRequestBytes)
+            {
+                await socket.CloseOutputAsync(WebSocketCloseStatus.MessageTooBig, $"Message exceeds {ApiLimits.MaxRequestBytes} bytes", CancellationToken.None);
+                return null;
+            }
+
+            if (part.EndOfMessage)
+            {
+                return message.ToArray();
+            }
+        }
+    }
+
+    private async Task WriteAsync()
+    {
+        try
+        {
+            await foreach (var (text, isReply) in _outgoing.Reader.ReadAllAsync(Closed))
+            {
+                await socket.SendAsync(text, WebSocketMessageType.Text, endOfMessage: true, Closed);
+                if (isReply)
+                {
+                    _callSlots.Release();
+                }
+            }
+        }
+        catch (Exception e) when (e is WebSocketException or OperationCanceledException)
+        {
+            await _closed.CancelAsync();
+        }
+    }
+}

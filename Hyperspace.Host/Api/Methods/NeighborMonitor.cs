@@ -1,0 +1,85 @@
+using System.Collections.Concurrent;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Reputation;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Ping;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>
+/// Provides a summary of the connected peers for clients that poll frequently. Each request pings a limited number of peers in the background, oldest
+/// measurement first, so the cost does not grow with the number of peers.
+/// </summary>
+internal sealed class NeighborMonitor(ISwitch network, PingService ping, PeerActors actors, TimeProvider time)
+{
+    /// <summary>The maximum number of pings that one request starts.</summary>
+    private const int MaxPingsPerRequest = 32;
+
+    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LatencyMaxAge = TimeSpan.FromSeconds(15);
+    private readonly ConcurrentDictionary<PeerId, LatencySample> _latencies = new();
+    private int _pinging;
+
+    /// <summary>Lists the currently connected peers with their latency and reputation.</summary>
+    public async Task<IReadOnlyList<Dto.Neighbour>> ListAsync(CancellationToken cancellationToken)
+    {
+        var peers = network.ConnectedPeers;
+        RefreshLatencies(peers);
+        var reputations = await actors.AskAsync<ActorKeys.Reputation, PeerReputations>(
+            new ReputationCommands.GetReputations([.. peers.Select(p => p.ToString())]),
+            cancellationToken: cancellationToken
+        );
+        return
+        [
+            .. peers.Zip(reputations.Reputations, (peer, reputation) =>
+                new Dto.Neighbour(
+                    reputation.PeerId,
+                    _latencies.GetValueOrDefault(peer)?.Latency is { } latency ? ApiResults.ToMilliseconds(latency) : null,
+                    ApiResults.RoundScore(reputation.Reputation),
+                    reputation.IsDistrusted,
+                    network.Find(peer)?.AgentVersion
+                )
+            ),
+        ];
+    }
+
+    private void RefreshLatencies(IReadOnlyCollection<PeerId> peers)
+    {
+        foreach (var gone in _latencies.Keys.Except(peers))
+        {
+            _latencies.TryRemove(gone, out _);
+        }
+
+        if (Interlocked.Exchange(ref _pinging, 1) == 1)
+        {
+            return;
+        }
+
+        var now = time.GetTimestamp();
+        var due = peers
+            .Where(p => !_latencies.TryGetValue(p, out var known) || time.GetElapsedTime(known.At, now) > LatencyMaxAge)
+            .OrderBy(p => _latencies.GetValueOrDefault(p)?.At ?? long.MinValue)
+            .Take(MaxPingsPerRequest);
+        _ = Task.WhenAll(due.Select(PingAsync)).ContinueWith(_ => Interlocked.Exchange(ref _pinging, 0), TaskScheduler.Default);
+    }
+
+    private async Task PingAsync(PeerId peer)
+    {
+        TimeSpan? latency = null;
+        try
+        {
+            using var timeout = new CancellationTokenSource(PingTimeout, time);
+            latency = await ping.PingAsync(peer, timeout.Token);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The peer did not respond, so its latency is reported as null.
+        }
+
+        _latencies[peer] = new LatencySample(latency, time.GetTimestamp());
+    }
+
+    private sealed record LatencySample(TimeSpan? Latency, long At);
+}

@@ -1,0 +1,59 @@
+using System.Text.RegularExpressions;
+
+namespace Hyperspace.Host.Cli.Transcripts;
+
+/// <summary>
+/// Collects strings that identify the local user, for redaction: the account name, the home folder, and the names, emails and remote URLs in the git
+/// configuration.
+/// </summary>
+internal static partial class LocalUserIdentifiers
+{
+    private const int MaxFileBytes = 64 * 1024;
+
+    /// <summary>Returns the user's identifiers, including those from the git repositories that contain the given folders.</summary>
+    public static IEnumerable<string> Collect(IEnumerable<string> folders)
+    {
+        var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
+        var files = folders
+            .Where(IsLocal)
+            .SelectMany(GetSelfAndAncestors)
+            .Distinct(StringComparer.Ordinal)
+            .Select(folder => Path.Combine(folder, ".git", "config"))
+            .Append(Path.Combine(home, ".gitconfig"))
+            .Append(Path.Combine(home, ".config", "git", "config"));
+        return [Environment.UserName, home, .. files.SelectMany(ReadGitConfig)];
+    }
+
+    /// <summary>Returns whether a folder is an absolute local path. A transcript is untrusted and must not cause access to another machine.</summary>
+    private static bool IsLocal(string folder) =>
+        Path.IsPathFullyQualified(folder)
+        && !folder.StartsWith(@"\\", StringComparison.Ordinal)
+        && !folder.StartsWith("//", StringComparison.Ordinal)
+        && folder.IndexOfAny(Path.GetInvalidPathChars()) < 0;
+
+    /// <summary>Returns a folder and its ancestors, any of which can be the repository root.</summary>
+    private static IEnumerable<string> GetSelfAndAncestors(string folder)
+    {
+        for (var at = folder; at is not null; at = Path.GetDirectoryName(at))
+        {
+            yield return at;
+        }
+    }
+
+    private static IReadOnlyList<string> ReadGitConfig(string path)
+    {
+        try
+        {
+            var file = new FileInfo(path);
+            return file.Exists && file.Length <= MaxFileBytes ? [.. GitIdentityPattern().Matches(File.ReadAllText(path)).Select(match => match.Groups[1].Value)] : [];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            Console.Error.WriteLine($"Cannot read {path}, so names in that file will not be redacted: {e.Message}");
+            return [];
+        }
+    }
+
+    [GeneratedRegex(@"^[ \t]*(?:url|name|email)[ \t]*=[ \t]*(.+?)[ \t\r]*$", RegexOptions.Multiline | RegexOptions.CultureInvariant)]
+    private static partial Regex GitIdentityPattern();
+}

@@ -1,0 +1,148 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Transcripts;
+
+/// <summary>Converts a transcript run to the parameters of <c>selfImproving.recordTrajectory</c>, redacting paths and names and truncating long text.</summary>
+internal static partial class TranscriptRunConverter
+{
+    private const int MaxText = 200;
+    private const int MaxRequest = 1000;
+    private const int MaxSteps = 48;
+    private const int MaxInput = 2000;
+    private const int ScanFactor = 4;
+    private const int Margin = 400;
+    private const int MaxMembers = 16;
+    private const int MaxDepth = 4;
+    private const double AbortedReward = 0;
+
+    // Between the failure and success thresholds of learning, because a wrong reply says little about the tools.
+    private const double CorrectedReward = 0.4;
+    private const double LastCallFailedReward = 0.5;
+    private const double MaxReward = 0.9;
+    private const double FailedCallPenalty = 0.2;
+
+    private static readonly HashSet<string> Shells = new(["bash", "shell", "local_shell", "shell_command", "exec_command"], StringComparer.OrdinalIgnoreCase);
+
+    // Task types by agent tool name. The first kind that a run used determines its task type.
+    private static readonly (string TaskType, HashSet<string> Tools)[] Kinds =
+    [
+        ("code-change", new(["edit", "multiedit", "write", "notebookedit", "apply_patch", "edit_file", "write_file"], StringComparer.OrdinalIgnoreCase)),
+        ("web-research", new(["websearch", "webfetch", "web_search", "web_fetch"], StringComparer.OrdinalIgnoreCase)),
+        ("shell", Shells),
+        ("code-question", new(["read", "grep", "glob", "ls", "read_file", "list_dir", "grep_files"], StringComparer.OrdinalIgnoreCase)),
+    ];
+
+    /// <summary>Converts a run to the parameters of <c>selfImproving.recordTrajectory</c>.</summary>
+    /// <param name="run">The run.</param>
+    /// <param name="taskType">The task type, or null to infer it from the tools that the run used.</param>
+    /// <param name="details">The personal details to redact.</param>
+    public static JsonObject ToRecordParameters(TranscriptRun run, string? taskType, PersonalDataRedactor details)
+    {
+        return new JsonObject
+        {
+            ["taskType"] = taskType ?? InferTaskType(run, details),
+            ["input"] = run.Request.Length == 0 ? null : RedactAndTruncate(run.Request, details, MaxRequest),
+            ["steps"] = new JsonArray([.. run.Calls.TakeLast(MaxSteps).Select(call => (JsonNode?)ConvertStep(call, details))]),
+            ["output"] = run.Answer is null ? null : RedactAndTruncate(run.Answer, details, MaxRequest),
+            ["reward"] = EstimateReward(run),
+        };
+    }
+
+    /// <summary>Returns whether a tool runs shell commands.</summary>
+    public static bool IsShell(string tool) => Shells.Contains(tool);
+
+    /// <summary>Estimates a run's reward from 0 to 1. A transcript can show only the absence of failure, so the reward is at most 0.9.</summary>
+    public static double EstimateReward(TranscriptRun run) =>
+        run.Ending switch
+        {
+            TranscriptRunOutcome.Interrupted or TranscriptRunOutcome.Failed => AbortedReward,
+            TranscriptRunOutcome.Corrected => CorrectedReward,
+            _ when !run.Calls[^1].Ok => LastCallFailedReward,
+            _ => Math.Round(MaxReward - (FailedCallPenalty * run.Calls.Count(call => !call.Ok) / run.Calls.Count), 2),
+        };
+
+    /// <summary>Infers the task type from a known kind of tool, or else from the name of the most frequently called tool.</summary>
+    private static string InferTaskType(TranscriptRun run, PersonalDataRedactor details)
+    {
+        var known = Kinds.FirstOrDefault(kind => run.Calls.Any(call => kind.Tools.Contains(call.Name))).TaskType;
+        var otherCalls = run.Calls.Where(call => !Array.Exists(Kinds, kind => kind.Tools.Contains(call.Name))).ToList();
+        if (known is "code-change" || (known is not null && otherCalls.Count == 0))
+        {
+            return known;
+        }
+
+        var mostCalled = otherCalls.CountBy(call => call.Name).MaxBy(tool => tool.Value).Key;
+        var name = InvalidTaskTypeCharacters().Replace(details.Apply(mostCalled).ToLowerInvariant(), "-").Trim('-', '_');
+        return name.Length == 0 ? "general" : name[..Math.Min(name.Length, 64)];
+    }
+
+    private static JsonObject ConvertStep(TranscriptToolCall call, PersonalDataRedactor details)
+    {
+        var input = RedactJson(call.Input, details, 0);
+        var output = call.Output is null ? null : RedactAndTruncate(call.Output, details, MaxText);
+        return new JsonObject
+        {
+            ["name"] = RedactAndTruncate(call.Name, details, MaxText),
+            ["input"] = input?.ToJsonString(JsonText.Plain).Length > MaxInput ? "…" : input,
+            ["output"] = call.Ok ? output : null,
+            ["error"] = call.Ok ? null : output ?? "No result.",
+            ["durationMs"] = call.Duration.TotalMilliseconds,
+            ["ok"] = call.Ok,
+        };
+    }
+
+    private static JsonNode? RedactJson(JsonElement value, PersonalDataRedactor details, int depth)
+    {
+        switch (value.ValueKind)
+        {
+            case JsonValueKind.String:
+                return RedactAndTruncate(value.GetString()!, details, MaxText);
+            case JsonValueKind.Object or JsonValueKind.Array when depth == MaxDepth:
+                return "…";
+            case JsonValueKind.Array:
+                return new JsonArray([.. value.EnumerateArray().Take(MaxMembers).Select(item => RedactJson(item, details, depth + 1))]);
+            case JsonValueKind.Object:
+                var members = new JsonObject();
+                foreach (var member in value.EnumerateObject().Take(MaxMembers))
+                {
+                    members[RedactAndTruncate(member.Name, details, MaxText)] =
+                        member.Value.ValueKind == JsonValueKind.String && PathMember().IsMatch(member.Name)
+                            ? PersonalDataRedactor.GetPathPlaceholder(member.Value.GetString()!)
+                            : RedactJson(member.Value, details, depth + 1);
+                }
+
+                return members;
+            case JsonValueKind.Undefined or JsonValueKind.Null:
+                return null;
+            default:
+                return JsonSerializer.SerializeToNode(value);
+        }
+    }
+
+    /// <summary>
+    /// Redacts text and then truncates it, because half a name is still identifying. For long text, only the beginning is scanned, and the end of the scanned
+    /// part is discarded because it may contain a partial name.
+    /// </summary>
+    private static string RedactAndTruncate(string text, PersonalDataRedactor details, int length)
+    {
+        var isLong = text.Length > (length * ScanFactor) + Margin;
+        var cleaned = details.Apply(isLong ? text[..((length * ScanFactor) + Margin)] : text);
+        var used = Math.Min(length, isLong ? Math.Max(0, cleaned.Length - Margin) : cleaned.Length);
+        if (used == cleaned.Length)
+        {
+            return cleaned;
+        }
+
+        return cleaned[..(used > 0 && char.IsHighSurrogate(cleaned[used - 1]) ? used - 1 : used)] + "…";
+    }
+
+    [GeneratedRegex(@"(?:^|_)(?:path|file|dir|directory|cwd|workdir)$|(?:Path|Dir|Directory)$", RegexOptions.CultureInvariant)]
+    private static partial Regex PathMember();
+
+    [GeneratedRegex("[^a-z0-9_-]+", RegexOptions.CultureInvariant)]
+    private static partial Regex InvalidTaskTypeCharacters();
+}

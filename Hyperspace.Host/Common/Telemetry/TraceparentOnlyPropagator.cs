@@ -1,0 +1,32 @@
+using System.Diagnostics;
+using Hyperspace.Libp2p;
+using TraceActivity = System.Diagnostics.Activity;
+
+namespace Hyperspace.Host.Common.Telemetry;
+
+/// <summary>
+/// Propagates trace context from callers to tools through <c>traceparent</c> only. Baggage and trace state can contain private data of the sender, so they are
+/// neither read nor sent.
+/// </summary>
+internal sealed class TraceparentOnlyPropagator : DistributedContextPropagator
+{
+    private const string Traceparent = TraceContext.Field;
+
+    public override IReadOnlyCollection<string> Fields { get; } = [Traceparent];
+
+    public override void Inject(TraceActivity? activity, object? carrier, PropagatorSetterCallback? setter)
+    {
+        if (activity is { IdFormat: ActivityIdFormat.W3C, Id: { } id })
+        {
+            setter?.Invoke(carrier, Traceparent, id);
+        }
+    }
+
+    public override void ExtractTraceIdAndState(object? carrier, PropagatorGetterCallback? getter, out string? traceId, out string? traceState)
+    {
+        (traceId, traceState) = (null, null);
+        getter?.Invoke(carrier, Traceparent, out traceId, out _);
+    }
+
+    public override IEnumerable<KeyValuePair<string, string?>>? ExtractBaggage(object? carrier, PropagatorGetterCallback? getter) => null;
+}

@@ -1,0 +1,169 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Host.Endpoints.A2a;
+
+/// <summary>Task operations for A2A clients. They act on the same tasks as the <c>recursive.*</c> API methods.</summary>
+/// <param name="actors">The peer's actors.</param>
+/// <param name="watch">The watcher that reads the workers' text output.</param>
+/// <param name="webhooks">The webhooks registered for tasks.</param>
+internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, WebhookNotifier webhooks)
+{
+    private const int MaxListedTasks = 10_000;
+    private const int DefaultPageSize = 50;
+    private const int MaxPageSize = 100;
+
+    // The reply arrives only after an initial search for workers.
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxWaitDuration = TimeSpan.FromDays(7);
+    private TaskCompletionSource _nextTaskStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Starts a task for an A2A message, or continues the task whose input request the message responds to.</summary>
+    public async Task<TaskView> SendMessageAsync(JsonElement parameters, ToolId? agent, CancellationToken cancellationToken)
+    {
+        TaskView? awaitingInput = null;
+        if (parameters.FindMember("message")?.FindString("taskId") is { Length: > 0 } id)
+        {
+            awaitingInput = await GetAsync(id, cancellationToken);
+            if (A2aTaskMapper.GetInputRequest(awaitingInput) is null)
+            {
+                throw new A2aException(
+                    A2aError.UnsupportedOperation,
+                    $"Task '{id}' does not accept more messages. Send the message without a taskId and with the same contextId."
+                );
+            }
+        }
+
+        // Validate the whole request before starting anything that costs money.
+        var sent = A2aTaskSubmission.Parse(parameters, agent, awaitingInput);
+        var configuration = parameters.FindMember("configuration") ?? default;
+        _ = ReadInteger(configuration, "historyLength");
+        var webhook = configuration.FindMember("taskPushNotificationConfig") ?? configuration.FindMember("pushNotificationConfig");
+        if (webhook is { } wanted)
+        {
+            Webhook.Parse(sent.TaskId.Value, wanted);
+        }
+
+        var started = await RunAsync(sent, cancellationToken);
+        if (webhook is { } given)
+        {
+            webhooks.Add(started.Id, given);
+        }
+
+        return started;
+    }
+
+    /// <summary>Starts the task for a parsed message.</summary>
+    public async Task<TaskView> RunAsync(A2aTaskSubmission sent, CancellationToken cancellationToken)
+    {
+        var started = await AskAsync<TaskView>(
+            new TaskCommands.Run(sent.TaskId, sent.Request with { Traceparent = TraceContext.Current }),
+            RequestTimeout,
+            cancellationToken
+        );
+        Interlocked.Exchange(ref _nextTaskStarted, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).TrySetResult();
+        return started;
+    }
+
+    /// <summary>Returns a task that completes when this service next starts a task, in any context.</summary>
+    public Task WaitForNextTaskAsync() => Volatile.Read(ref _nextTaskStarted).Task;
+
+    /// <summary>Lists this peer's tasks, newest first.</summary>
+    public async Task<IReadOnlyList<TaskEntry>> ListEntriesAsync(CancellationToken cancellationToken) =>
+        (await AskAsync<TaskList>(new TaskCommands.List(Limit: MaxListedTasks), RequestTimeout, cancellationToken)).Tasks;
+
+    /// <summary>Returns a task's current state.</summary>
+    public async Task<TaskView> GetAsync(string id, CancellationToken cancellationToken) =>
+        await watch.WithWorkerTextAsync(await AskAsync<TaskView>(new TaskCommands.Get(new TaskId(id)), RequestTimeout, cancellationToken), cancellationToken);
+
+    /// <summary>Waits for a task to end and returns its final state.</summary>
+    public async Task<TaskView> WaitAsync(TaskId id, CancellationToken cancellationToken) =>
+        await watch.WithWorkerTextAsync(await AskAsync<TaskView>(new TaskCommands.Wait(id), MaxWaitDuration, cancellationToken), cancellationToken);
+
+    /// <summary>Cancels a task. A task that has already ended is left unchanged.</summary>
+    public Task<TaskView> CancelIfRunningAsync(TaskId id, CancellationToken cancellationToken) =>
+        AskAsync<TaskView>(new TaskCommands.Cancel(id), RequestTimeout, cancellationToken);
+
+    /// <summary>Cancels a running task. Throws if the task has already ended.</summary>
+    public async Task<TaskView> CancelAsync(string id, CancellationToken cancellationToken) =>
+        (await GetAsync(id, cancellationToken)).EndedAt is null
+        && await CancelIfRunningAsync(new TaskId(id), cancellationToken) is { Status: WorkStatus.Canceled } canceled
+            ? canceled
+            : throw new A2aException(A2aError.TaskNotCancelable, $"Task '{id}' cannot be canceled because it has already ended.");
+
+    /// <summary>Returns a page of tasks, newest first.</summary>
+    public async Task<JsonObject> ListAsync(JsonElement parameters, CancellationToken cancellationToken)
+    {
+        var size = ReadInteger(parameters, "pageSize") ?? DefaultPageSize;
+        if (size is < 1 or > MaxPageSize)
+        {
+            throw new A2aException(A2aError.InvalidParams, $"'pageSize' must be between 1 and {MaxPageSize}, but was {size}.");
+        }
+
+        var (contextId, wanted, after) = (parameters.FindString("contextId"), ParseState(parameters.FindString("status")), parameters.FindTimestamp("statusTimestampAfter"));
+        var all = (await ListEntriesAsync(cancellationToken))
+            .Where(t => string.IsNullOrEmpty(contextId) || BelongsToContext(contextId, t))
+            .Where(t => wanted is null || t.Status == wanted)
+            .Where(t => after is null || (t.EndedAt ?? t.StartedAt) >= after)
+            .ToList();
+        var start = parameters.FindString("pageToken") is { Length: > 0 } token ? all.FindIndex(t => t.Id.Value == token) + 1 : 0;
+        var page = all.Skip(start).Take(size).ToList();
+        var views = await Task.WhenAll(page.Select(t => GetAsync(t.Id.Value, cancellationToken)));
+        var includeArtifacts = parameters.IsTrue("includeArtifacts") || parameters.FindString("includeArtifacts") == "true";
+        return new JsonObject
+        {
+            ["tasks"] = new JsonArray([.. views.Select(v => A2aTaskMapper.ToJson(v, ReadInteger(parameters, "historyLength"), includeArtifacts))]),
+            ["nextPageToken"] = start + page.Count < all.Count ? page[^1].Id.Value : "",
+            ["pageSize"] = size,
+            ["totalSize"] = all.Count,
+        };
+    }
+
+    /// <summary>Reads an optional integer parameter. Also accepts a string, because URL query values are strings.</summary>
+    public static int? ReadInteger(JsonElement parameters, string name) =>
+        parameters.FindMember(name) switch
+        {
+            null or { ValueKind: JsonValueKind.Null } => null,
+            { ValueKind: JsonValueKind.Number } number when number.TryGetInt32(out var value) => value,
+            { ValueKind: JsonValueKind.String } text
+                when int.TryParse(text.GetString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) => value,
+            _ => throw new A2aException(A2aError.InvalidParams, $"'{name}' must be an integer."),
+        };
+
+    private static bool BelongsToContext(string contextId, TaskEntry task) =>
+        task.Id.Value.StartsWith(A2aTaskSubmission.GetTaskIdPrefix(contextId), StringComparison.Ordinal) || task.SessionId?.Value == contextId || task.Id.Value == contextId;
+
+    // This peer treats a task that requires input as completed. No task is ever in the last two states.
+    private static WorkStatus? ParseState(string? state) =>
+        state switch
+        {
+            null or "" or "TASK_STATE_UNSPECIFIED" => null,
+            "TASK_STATE_WORKING" or "TASK_STATE_SUBMITTED" => WorkStatus.Working,
+            "TASK_STATE_COMPLETED" or "TASK_STATE_INPUT_REQUIRED" => WorkStatus.Completed,
+            "TASK_STATE_FAILED" => WorkStatus.Failed,
+            "TASK_STATE_CANCELED" => WorkStatus.Canceled,
+            "TASK_STATE_REJECTED" or "TASK_STATE_AUTH_REQUIRED" => WorkStatus.Waiting,
+            _ => throw new A2aException(A2aError.InvalidParams, $"Unknown task state '{state}'. Use an A2A state such as TASK_STATE_WORKING."),
+        };
+
+    private async Task<TReply> AskAsync<TReply>(object message, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await actors.AskAsync<ActorKeys.Tasks, TReply>(message, timeout, cancellationToken);
+        }
+        catch (JsonRpcException e)
+        {
+            throw A2aException.FromRefusal(new Refusal(e.StableCode ?? ErrorCodes.Internal, e.Message));
+        }
+    }
+}

@@ -1,0 +1,92 @@
+using System.Runtime.CompilerServices;
+using System.Threading.Channels;
+using Akka.Actor;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Api.Methods;
+
+namespace Hyperspace.Host.Endpoints.A2a;
+
+/// <summary>Streams state changes of this peer's tasks.</summary>
+/// <param name="actors">The peer's actors.</param>
+/// <param name="system">The actor system that hosts the relay actors.</param>
+internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
+{
+    private const int MaxBufferedUpdates = 16;
+
+    /// <summary>
+    /// Yields a task's current state and then each change until the task ends. A slow reader can miss intermediate states but always receives the final state.
+    /// </summary>
+    /// <exception cref="A2aException">The task does not exist.</exception>
+    public async IAsyncEnumerable<TaskView> WatchAsync(TaskId id, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
+        var views = Channel.CreateBounded<TaskView>(new BoundedChannelOptions(MaxBufferedUpdates) { FullMode = BoundedChannelFullMode.DropOldest });
+        var relay = system.ActorOf(ActorProps.Create(() => new Relay(tasks, id, views.Writer)));
+        try
+        {
+            await foreach (var view in views.Reader.ReadAllAsync(cancellationToken))
+            {
+                yield return await WithWorkerTextAsync(view, cancellationToken);
+            }
+        }
+        finally
+        {
+            system.Stop(relay);
+        }
+    }
+
+    /// <summary>
+    /// Adds the text that a worker returned alongside its data to the task, as the step's last progress message. A task's output holds either text or data, but
+    /// A2A carries both. The text comes from the trace of the task's session, where long text is truncated.
+    /// </summary>
+    public async Task<TaskView> WithWorkerTextAsync(TaskView task, CancellationToken cancellationToken)
+    {
+        if (task is not { Status: WorkStatus.Completed, Steps: [{ Worker: not null } step], Output: ['{' or '[', ..] })
+        {
+            return task;
+        }
+
+        SessionView session;
+        try
+        {
+            session = await actors.GetSessionAsync($"ses_{task.Id}", cancellationToken);
+        }
+        catch (JsonRpcException)
+        {
+            // The text is optional, so return the task's output without it.
+            return task;
+        }
+
+        return session.Trace.LastOrDefault(t => t.Ok)?.Output is { } text && text.AsSpan().TrimStart() is not ['{' or '[', ..]
+            ? task with
+            {
+                Steps = [step with { Progress = text }],
+            }
+            : task;
+    }
+
+    private sealed class Relay : HandlerActor
+    {
+        public Relay(IActorRef tasks, TaskId id, ChannelWriter<TaskView> views)
+        {
+            Receive<TaskView>(view =>
+            {
+                views.TryWrite(view);
+                if (view.EndedAt is not null)
+                {
+                    views.TryComplete();
+                }
+            });
+            Receive<Refusal>(refusal => views.TryComplete(A2aException.FromRefusal(refusal)));
+            // If the task's actor stops, for example after a failed write, a new actor resumes the task. Subscribe again.
+            Receive<ReceiveTimeout>(_ => tasks.Tell(new TaskCommands.Watch(id)));
+            Context.SetReceiveTimeout(TimeSpan.FromMinutes(1));
+            tasks.Tell(new TaskCommands.Watch(id));
+        }
+    }
+}

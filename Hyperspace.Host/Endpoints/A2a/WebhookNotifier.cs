@@ -1,0 +1,200 @@
+using System.Net.Http.Headers;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Common;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Host.Endpoints.A2a;
+
+/// <summary>
+/// Posts task updates to registered webhooks until the task ends, including across peer restarts. A failed delivery is retried a few times. Private network
+/// addresses are rejected. Loopback is allowed because the API's clients run on this machine.
+/// </summary>
+internal sealed partial class WebhookNotifier : IDisposable
+{
+    private const string FileName = "webhooks.json";
+    private const int MaxAttempts = 4;
+    private const int MaxWebhooks = 1000;
+    private const int MaxWebhooksPerTask = 10;
+    private static readonly TimeSpan PostTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly string _file;
+    private readonly TaskStateWatcher _watch;
+    private readonly ILogger<WebhookNotifier> _log;
+    private readonly CancellationToken _stopping;
+    private readonly HttpClient _http = new(
+        new SocketsHttpHandler
+        {
+            ConnectCallback = PublicAddresses.ConnectOrLoopbackAsync,
+            UseProxy = false,
+            AllowAutoRedirect = false,
+            UseCookies = false,
+        }
+    )
+    {
+        Timeout = PostTimeout,
+    };
+    private readonly Dictionary<(string TaskId, string Id), (Webhook Hook, CancellationTokenSource Stop)> _hooks = [];
+
+    /// <summary>Loads and resumes the webhooks stored in the data directory.</summary>
+    public WebhookNotifier(PeerOptions options, TaskStateWatcher watch, IHostApplicationLifetime lifetime, ILogger<WebhookNotifier> log)
+    {
+        (_file, _watch, _log, _stopping) = (Path.Combine(options.DataDirectory, FileName), watch, log, lifetime.ApplicationStopping);
+        if (File.Exists(_file))
+        {
+            foreach (var hook in JsonSerializer.Deserialize<List<Webhook>>(File.ReadAllText(_file)) ?? [])
+            {
+                Start(hook);
+            }
+        }
+    }
+
+    /// <summary>Registers a webhook for a task, replacing any webhook with the same id.</summary>
+    /// <exception cref="A2aException">The webhook is invalid, or the limit on webhooks is reached.</exception>
+    public JsonObject Add(TaskId task, JsonElement given)
+    {
+        var hook = Webhook.Parse(task.Value, given);
+        lock (_gate)
+        {
+            if (!_hooks.ContainsKey((hook.TaskId, hook.Id)) && (_hooks.Count >= MaxWebhooks || _hooks.Keys.Count(k => k.TaskId == hook.TaskId) >= MaxWebhooksPerTask))
+            {
+                throw new A2aException(A2aError.InvalidParams, $"Too many webhooks: the maximum is {MaxWebhooksPerTask} per task and {MaxWebhooks} in total. Delete a webhook first.");
+            }
+
+            Stop(hook.TaskId, hook.Id);
+            Start(hook);
+            Save();
+        }
+
+        return hook.ToJson();
+    }
+
+    /// <summary>Returns the webhooks registered for a task.</summary>
+    public IReadOnlyList<Webhook> ListForTask(string taskId)
+    {
+        lock (_gate)
+        {
+            return [.. _hooks.Values.Select(h => h.Hook).Where(h => h.TaskId == taskId).OrderBy(h => h.Id, StringComparer.Ordinal)];
+        }
+    }
+
+    /// <summary>Removes a webhook and stops its notifications.</summary>
+    public void Remove(string taskId, string id)
+    {
+        lock (_gate)
+        {
+            Stop(taskId, id);
+            Save();
+        }
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private void Start(Webhook hook)
+    {
+        var stop = CancellationTokenSource.CreateLinkedTokenSource(_stopping);
+        _hooks[(hook.TaskId, hook.Id)] = (hook, stop);
+        _ = Task.Run(() => DeliverUpdatesAsync(hook, stop.Token), CancellationToken.None);
+    }
+
+    private void Stop(string taskId, string id)
+    {
+        if (_hooks.Remove((taskId, id), out var known))
+        {
+            known.Stop.Cancel();
+        }
+    }
+
+    private void Save() => PrivateFiles.Write(_file, JsonSerializer.SerializeToUtf8Bytes(_hooks.Values.Select(h => h.Hook)));
+
+    private async Task DeliverUpdatesAsync(Webhook hook, CancellationToken stopping)
+    {
+        try
+        {
+            TaskView? before = null;
+            await foreach (var view in _watch.WatchAsync(new TaskId(hook.TaskId), stopping))
+            {
+                foreach (var notification in CreateNotifications(hook, before, view))
+                {
+                    await PostAsync(hook, notification.ToJsonString(JsonText.Plain), stopping);
+                }
+
+                before = view;
+            }
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            // The webhook was removed, or the peer is stopping and resumes it after the restart.
+            return;
+        }
+        catch (A2aException e)
+        {
+            LogDeliveryFailed(new Uri(hook.Url).Authority, hook.TaskId, e.Message);
+        }
+
+        Remove(hook.TaskId, hook.Id);
+    }
+
+    /// <summary>Creates the notifications for a task change. An A2A 0.3 receiver gets the whole task each time.</summary>
+    private static IEnumerable<JsonNode> CreateNotifications(Webhook hook, TaskView? before, TaskView view)
+    {
+        var task = new JsonObject { ["task"] = A2aTaskMapper.ToJson(view) };
+        return before is null ? [hook.IsOlder ? A2aV03Adapter.ConvertResponse(task)! : task]
+            : !hook.IsOlder ? A2aTaskMapper.GetUpdates(before, view)
+            : A2aTaskMapper.GetUpdates(before, view).Any() ? [A2aV03Adapter.ConvertResponse(task)!]
+            : [];
+    }
+
+    private async Task PostAsync(Webhook hook, string notification, CancellationToken stopping)
+    {
+        for (var (attempt, backoff) = (1, InitialBackoff); ; attempt++, backoff *= 4)
+        {
+            string reason;
+            try
+            {
+                using var request = new HttpRequestMessage(HttpMethod.Post, hook.Url)
+                {
+                    Content = new StringContent(notification, new MediaTypeHeaderValue(hook.IsOlder ? "application/json" : "application/a2a+json", "utf-8")),
+                };
+                if (hook.Token is not null)
+                {
+                    request.Headers.TryAddWithoutValidation("X-A2A-Notification-Token", hook.Token);
+                }
+
+                if (hook.Scheme is not null)
+                {
+                    request.Headers.TryAddWithoutValidation("Authorization", $"{hook.Scheme} {hook.Credentials}");
+                }
+
+                using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stopping);
+                if (response.IsSuccessStatusCode)
+                {
+                    return;
+                }
+
+                reason = $"the receiver returned HTTP {(int)response.StatusCode}";
+            }
+            catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !stopping.IsCancellationRequested)
+            {
+                reason = e.Message;
+            }
+
+            if (attempt == MaxAttempts)
+            {
+                LogDeliveryFailed(new Uri(hook.Url).Authority, hook.TaskId, reason);
+                return;
+            }
+
+            await Task.Delay(backoff, stopping);
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "Webhook delivery to {Host} failed for task {TaskId}: {Reason}")]
+    private partial void LogDeliveryFailed(string host, string taskId, string reason);
+}

@@ -1,0 +1,168 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.A2a;
+
+namespace Hyperspace.Host.Endpoints.AgentProtocol;
+
+/// <summary>Handles the commands that clients of the Agent Protocol's event stream send to a thread.</summary>
+/// <param name="threads">The thread operations.</param>
+/// <param name="runs">The run operations.</param>
+internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns runs)
+{
+    /// <summary>Executes a command. A rejected command returns the protocol's error response instead of throwing.</summary>
+    public async Task<JsonNode?> ExecuteAsync(string threadId, JsonElement command, CancellationToken cancellationToken)
+    {
+        var (id, method, parameters) = (command.FindMember("id"), command.FindString("method"), command.FindMember("params") ?? default);
+        try
+        {
+            var result = method switch
+            {
+                "run.start" => await StartAsync(threadId, parameters, cancellationToken),
+                "input.respond" => await RespondAsync(threadId, parameters, cancellationToken),
+                "state.get" => await GetStateAsync(threadId, parameters, cancellationToken),
+                "state.listCheckpoints" => await ListCheckpointsAsync(threadId, parameters, cancellationToken),
+                "agent.getTree" => await GetTreeAsync(threadId, cancellationToken),
+                _ => null,
+            };
+            return result is not null
+                ? CreateResponse("success", new() { ["result"] = result })
+                : CreateError(GetUnsupportedReason(method) is { } reason ? ("not_supported", reason) : ("unknown_command", $"Unknown command '{method}'. Use run.start to start a run."));
+        }
+        catch (Exception e) when (AgentProtocolException.From(e) is { } refused)
+        {
+            var code = refused.Code switch
+            {
+                ErrorCodes.NotFound => "no_such_run",
+                ErrorCodes.InvalidParams or ErrorCodes.TooLarge or ErrorCodes.Conflict => "invalid_argument",
+                _ => "unknown_error",
+            };
+            return CreateError((code, refused.Message));
+        }
+
+        JsonObject CreateError((string Code, string Message) error) => CreateResponse("error", new() { ["error"] = error.Code, ["message"] = error.Message });
+
+        JsonObject CreateResponse(string type, JsonObject body)
+        {
+            body["type"] = type;
+            body["id"] = id is { } given ? JsonSerializer.SerializeToNode(given) : null;
+            return body;
+        }
+    }
+
+    private static string? GetUnsupportedReason(string? method) =>
+        method switch
+        {
+            "input.inject" => "An active run does not accept messages. Wait for it to end, or start another run with \"multitask_strategy\":\"interrupt\".",
+            "state.fork" => "Forking is not supported: a thread always continues from its latest state. Use POST /threads/{id}/copy to copy the thread.",
+            "subscription.subscribe" or "subscription.unsubscribe" or "subscription.reconnect" =>
+                "Subscription commands are not supported. To subscribe, POST /threads/{id}/stream with a list of 'channels'.",
+            _ => null,
+        };
+
+    private async Task<JsonObject> StartAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
+    {
+        if (parameters.FindMember("config")?.FindMember("configurable")?.FindString("checkpoint_id") is not null)
+        {
+            throw AgentProtocolException.Invalid(GetUnsupportedReason("state.fork")!);
+        }
+
+        var run = new JsonObject { ["if_not_exists"] = "create" };
+        foreach (
+            var (name, other) in new[]
+            {
+                ("assistant_id", "assistantId"),
+                ("multitask_strategy", "multitaskStrategy"),
+                ("input", "input"),
+                ("metadata", "metadata"),
+            }
+        )
+        {
+            run[name] = Copy(parameters.FindMember(name) ?? parameters.FindMember(other));
+        }
+
+        return await StartRunAsync(threadId, run, cancellationToken);
+    }
+
+    // Only a thread's last run can have a pending input request.
+    private async Task<JsonObject> RespondAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
+    {
+        List<JsonElement> responses = parameters.FindMember("responses") is null ? [parameters] : [.. parameters.FindMember("responses").EnumerateItems()];
+        if (responses is not [var response] || parameters.FindMember("goto") is not null || parameters.FindMember("update") is not null)
+        {
+            throw AgentProtocolException.Invalid("input.respond accepts exactly one 'response'. 'update' and 'goto' are not supported.");
+        }
+
+        var interruptId = response.FindString("interrupt_id") ?? response.FindString("interruptId");
+        var last = await threads.GetLastRunAsync(threadId, cancellationToken);
+        return last is not null && A2aTaskMapper.GetInputRequest(last) is not null && ProtocolRunMapper.ToRunId(last.Id) == interruptId
+            ? await StartRunAsync(
+                threadId,
+                new JsonObject
+                {
+                    ["assistant_id"] = RunEvents.GetAgentId(last),
+                    ["input"] = Copy(response.FindMember("response")),
+                    ["metadata"] = Copy(parameters.FindMember("metadata")),
+                },
+                cancellationToken
+            )
+            : throw AgentProtocolException.Invalid($"This thread has no pending input request with the id '{interruptId}'.");
+    }
+
+    private async Task<JsonObject> StartRunAsync(string threadId, JsonObject run, CancellationToken cancellationToken)
+    {
+        var id = ProtocolRunMapper.ToRunId((await runs.StartAsync(threadId, JsonSerializer.SerializeToElement(run), cancellationToken)).Id);
+        return new JsonObject { ["runId"] = id, ["run_id"] = id };
+    }
+
+    private async Task<JsonObject> GetStateAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
+    {
+        var state = (await threads.GetStateAsync(threadId, cancellationToken))!;
+        var values = (JsonObject)state["values"]!.DeepClone();
+        if (parameters.FindMember("keys") is { ValueKind: JsonValueKind.Array } keys)
+        {
+            var wanted = keys.EnumerateArray().Select(k => k.ToString()).ToHashSet(StringComparer.Ordinal);
+            foreach (var name in values.Select(v => v.Key).Where(name => !wanted.Contains(name)).ToList())
+            {
+                values.Remove(name);
+            }
+        }
+
+        return new JsonObject
+        {
+            ["values"] = values,
+            ["checkpoint"] = new JsonObject { ["id"] = state["checkpoint"]!["checkpoint_id"]!.DeepClone() },
+        };
+    }
+
+    private async Task<JsonObject> ListCheckpointsAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken) =>
+        new()
+        {
+            ["checkpoints"] = new JsonArray([
+                .. ((JsonArray)(await threads.GetHistoryAsync(threadId, parameters, cancellationToken))!).Select(state => new JsonObject
+                {
+                    ["id"] = state!["checkpoint"]!["checkpoint_id"]!.DeepClone(),
+                    ["timestamp"] = state["created_at"]!.DeepClone(),
+                    ["step"] = state["metadata"]!["step"]!.DeepClone(),
+                }),
+            ]),
+        };
+
+    private async Task<JsonObject> GetTreeAsync(string threadId, CancellationToken cancellationToken)
+    {
+        var last = await threads.GetLastRunAsync(threadId, cancellationToken) ?? throw AgentProtocolException.NotFound("This thread has no runs yet.");
+        return new JsonObject
+        {
+            ["tree"] = new JsonObject
+            {
+                ["namespace"] = new JsonArray(),
+                ["status"] = RunEvents.GetStatus(last),
+                ["graphName"] = RunEvents.GetAgentId(last),
+                ["graph_name"] = RunEvents.GetAgentId(last),
+            },
+        };
+    }
+
+    private static JsonNode? Copy(JsonElement? json) => json is { } given ? JsonSerializer.SerializeToNode(given) : null;
+}

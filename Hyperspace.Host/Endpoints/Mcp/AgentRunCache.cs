@@ -1,0 +1,42 @@
+using System.Security.Cryptography;
+using Hyperspace.Client;
+using Microsoft.Extensions.Caching.Memory;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>A cache of the agents' MCP runs on this peer. An evicted run resumes from its sessions when its ID is used again.</summary>
+/// <param name="api">The peer's API.</param>
+internal sealed class AgentRunCache(IHyperspaceApi api) : IDisposable
+{
+    /// <summary>The maximum length of a run ID.</summary>
+    public const int MaxIdCharacters = 128;
+
+    /// <summary>The default budget of a run, in USDC.</summary>
+    public const decimal DefaultBudget = 1;
+
+    private const int MaxRuns = 4096;
+    private static readonly TimeSpan IdleRetention = TimeSpan.FromHours(12);
+    private readonly MemoryCache _runs = new(new MemoryCacheOptions { SizeLimit = MaxRuns });
+    private readonly Lock _gate = new();
+
+    /// <summary>Generates a random run ID.</summary>
+    public static string NewId() => RandomNumberGenerator.GetHexString(12, lowercase: true);
+
+    /// <summary>Returns the run with the specified ID, creating it on first use.</summary>
+    /// <param name="id">The run ID.</param>
+    /// <param name="budget">The total budget of the run, in USDC.</param>
+    public AgentRun GetOrCreate(string id, decimal budget)
+    {
+        lock (_gate)
+        {
+            return _runs.GetOrCreate((id, budget), entry =>
+            {
+                entry.SetSize(1).SetSlidingExpiration(IdleRetention);
+                return new AgentRun(id, budget, api);
+            })!;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _runs.Dispose();
+}

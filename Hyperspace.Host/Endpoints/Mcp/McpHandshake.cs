@@ -1,0 +1,55 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>
+/// The MCP server's handshake responses. <c>hyperspace mcp</c> sends them before the peer has started, because clients treat a slow handshake as a broken
+/// server. A test verifies that they match the peer's own responses.
+/// </summary>
+internal static class McpHandshake
+{
+    /// <summary>The latest protocol revision that starts with an <c>initialize</c> handshake.</summary>
+    private const string LatestHandshakeRevision = "2025-11-25";
+
+    private const string StatelessRevision = "2026-07-28";
+
+    /// <summary>The server's usage instructions for the model.</summary>
+    public const string Instructions =
+        "Hyperspace gives you tools, lessons and payments from a peer-to-peer network of agents. "
+            + "For each task, call recall, then find_tools and call_tool, and finish with report_outcome so that later runs learn from this one.";
+
+    private static readonly string[] HandshakeRevisions = ["2024-11-05", "2025-03-26", "2025-06-18", LatestHandshakeRevision];
+
+    /// <summary>Creates the response to <c>initialize</c>.</summary>
+    /// <param name="requestedRevision">The protocol revision that the client requested.</param>
+    public static JsonObject CreateInitializeResult(string? requestedRevision) =>
+        new()
+        {
+            ["protocolVersion"] = HandshakeRevisions.Contains(requestedRevision) ? requestedRevision : LatestHandshakeRevision,
+            ["capabilities"] = CreateCapabilities("logging", "prompts", "resources", "tools"),
+            ["serverInfo"] = CreateServerInfo(),
+            ["instructions"] = Instructions,
+        };
+
+    /// <summary>Creates the response to <c>server/discover</c>, the first request in newer protocol revisions.</summary>
+    public static JsonObject CreateDiscoverResult() =>
+        new()
+        {
+            ["supportedVersions"] = new JsonArray(StatelessRevision),
+            ["capabilities"] = CreateCapabilities("prompts", "resources", "tools"),
+            ["instructions"] = Instructions,
+            ["ttlMs"] = 0,
+            ["cacheScope"] = "private",
+            ["resultType"] = "complete",
+            ["_meta"] = new JsonObject { ["io.modelcontextprotocol/serverInfo"] = CreateServerInfo() },
+        };
+
+    private static JsonObject CreateCapabilities(params IEnumerable<string> names) =>
+        new(names.Select(name => KeyValuePair.Create(name, (JsonNode?)new JsonObject())))
+        {
+            ["extensions"] = new JsonObject { [TaskExtension.Id] = new JsonObject() },
+        };
+
+    private static JsonObject CreateServerInfo() => new() { ["name"] = "hyperspace", ["version"] = ProductVersion.Current };
+}

@@ -1,0 +1,50 @@
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>
+/// Splits tool results into parts that fit client size limits (25,000 tokens in Claude Code). The token count is an upper-bound estimate computed in one pass,
+/// because tool output is arbitrary and tokenizers are very slow on some input.
+/// </summary>
+internal static class McpResultSplitter
+{
+    /// <summary>The maximum number of tokens in one result.</summary>
+    public const int MaxTokens = 20_000;
+
+    private const int UnitsPerToken = 4;
+
+    /// <summary>Returns whether a string may exceed the size limit of clients.</summary>
+    public static bool IsTooLong(string text) => GetPartLength(text, 0) < text.Length;
+
+    /// <summary>Splits a string into parts that each fit the size limit.</summary>
+    public static IReadOnlyList<string> Split(string text)
+    {
+        var parts = new List<string>();
+        for (var from = 0; from < text.Length || parts.Count == 0; )
+        {
+            var length = GetPartLength(text, from);
+            parts.Add(text.Substring(from, length));
+            from += length;
+        }
+
+        return parts;
+    }
+
+    private static int GetPartLength(string text, int from)
+    {
+        var units = 0;
+        var to = from;
+        while (to < text.Length && units < MaxTokens * UnitsPerToken)
+        {
+            units += GetUnits(text[to]);
+            to++;
+        }
+
+        // Do not split a surrogate pair.
+        return to - from - (to < text.Length && char.IsLowSurrogate(text[to]) ? 1 : 0);
+    }
+
+    // Base64 takes about two characters per token and words take more. Any character other than an ASCII letter, digit or space may be a token by itself.
+    private static int GetUnits(char c) =>
+        char.IsAsciiLetterOrDigit(c) ? UnitsPerToken / 2
+        : c == ' ' ? UnitsPerToken / 4
+        : UnitsPerToken;
+}

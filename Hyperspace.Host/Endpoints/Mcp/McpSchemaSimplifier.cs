@@ -1,0 +1,62 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>
+/// Simplifies JSON Schemas so that every MCP client accepts them. Some clients reject union types and top-level <c>anyOf</c>, <c>oneOf</c> or <c>allOf</c>.
+/// Removing these only gives the model less information, because the provider validates arguments against the original schema.
+/// </summary>
+internal static class McpSchemaSimplifier
+{
+    private static readonly string[] CompositionKeywords = ["anyOf", "oneOf", "allOf"];
+
+    /// <summary>Returns an object schema without the constructs that clients reject.</summary>
+    public static JsonObject ToCompatibleSchema(JsonElement? schema)
+    {
+        var simplified = schema is { ValueKind: JsonValueKind.Object } original ? JsonObject.Create(original)!.DeepClone().AsObject() : [];
+        foreach (var name in CompositionKeywords)
+        {
+            simplified.Remove(name);
+        }
+
+        simplified["type"] = "object";
+        if (simplified["properties"] is not JsonObject properties)
+        {
+            simplified["properties"] = properties = [];
+        }
+
+        // JSON Schema allows true as "any value", but a client rejects the whole tool list if a property uses it.
+        foreach (var name in properties.Where(property => property.Value is not JsonObject).Select(property => property.Key).ToList())
+        {
+            properties[name] = new JsonObject();
+        }
+
+        RemoveUnionTypes(simplified);
+        return simplified;
+    }
+
+    private static void RemoveUnionTypes(JsonNode? node)
+    {
+        if (node is JsonArray items)
+        {
+            foreach (var item in items)
+            {
+                RemoveUnionTypes(item);
+            }
+        }
+        else if (node is JsonObject schema)
+        {
+            // Drop null from a union type. The model can omit the property instead.
+            if (schema["type"] is JsonArray types)
+            {
+                schema["type"] = types.Select(t => t?.ToString()).FirstOrDefault(t => t != "null") ?? "string";
+            }
+
+            foreach (var (_, member) in schema.ToList())
+            {
+                RemoveUnionTypes(member);
+            }
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Microsoft.Extensions.Caching.Memory;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>Resolves pinned tool IDs to tools. Resolved tools are cached, so that listing the tools again does not wait for the network.</summary>
+/// <param name="api">The peer's API.</param>
+internal sealed class PinnedToolResolver(IHyperspaceApi api) : IDisposable
+{
+    private const int MaxPins = 32;
+    private const int MaxCachedTools = 1024;
+    private static readonly TimeSpan CacheDuration = TimeSpan.FromMinutes(5);
+    private readonly MemoryCache _cache = new(new MemoryCacheOptions { SizeLimit = MaxCachedTools });
+
+    /// <summary>Returns the pinned tools that are currently available.</summary>
+    /// <param name="pins">A comma-separated list of PEER/NAME or PEER/NAME#FINGERPRINT values. The fingerprint identifies the approved definition.</param>
+    /// <param name="caller">The calling agent.</param>
+    /// <param name="cancellationToken">A token that cancels the lookup.</param>
+    public async Task<IReadOnlyList<PinnedTool>> ResolveAsync(string? pins, AgentCaller caller, CancellationToken cancellationToken)
+    {
+        var found = await Task.WhenAll(
+            (pins ?? "")
+                .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                .Take(MaxPins)
+                .Select(async pin =>
+                {
+                    var (id, approved) = pin.Split('#', 2) is [var name, var fingerprint] ? (name, fingerprint) : (pin, null);
+                    return await ResolveAsync(id, cancellationToken) is { } tool ? new PinnedTool(tool, approved, caller) : null;
+                })
+        );
+        return [.. found.OfType<PinnedTool>()];
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _cache.Dispose();
+
+    private async Task<Tool?> ResolveAsync(string id, CancellationToken cancellationToken)
+    {
+        if (_cache.TryGetValue(id, out Tool? cached))
+        {
+            return cached;
+        }
+
+        var name = id[(id.LastIndexOf('/') + 1)..];
+        var tools = (await api.CallAsync(new ToolDiscover(name, Limit: 100), cancellationToken)).List!;
+        if (tools.FirstOrDefault(t => t.Id == id) is not { } tool)
+        {
+            return null;
+        }
+
+        _cache.Set(id, tool, new MemoryCacheEntryOptions { Size = 1, AbsoluteExpirationRelativeToNow = CacheDuration });
+        return tool;
+    }
+}

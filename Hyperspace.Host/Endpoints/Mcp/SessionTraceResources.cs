@@ -1,0 +1,85 @@
+using System.Text.Json;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using ModelContextProtocol;
+using ModelContextProtocol.Protocol;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>Exposes sessions and their traces as MCP resources. A trace lists each call with its result and cost.</summary>
+/// <param name="caller">The calling agent, whose current session is listed.</param>
+/// <param name="api">The peer's API.</param>
+internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi api)
+{
+    private const string UriPrefix = "hyperspace://session/";
+    private const string JsonMediaType = "application/json";
+
+    /// <summary>Handles <c>resources/list</c> by returning the session of the current task.</summary>
+    public async ValueTask<ListResourcesResult> ListAsync(CancellationToken cancellationToken)
+    {
+        if (caller.RunId is not { } id)
+        {
+            return new ListResourcesResult { Resources = [] };
+        }
+
+        var session = await caller.Runs.GetOrCreate(id, caller.Budget).GetSessionIdAsync(cancellationToken);
+        return new ListResourcesResult
+        {
+            Resources =
+            [
+                new Resource
+                {
+                    Uri = UriPrefix + session,
+                    Name = "This task's calls",
+                    MimeType = JsonMediaType,
+                },
+            ],
+        };
+    }
+
+    /// <summary>Handles <c>resources/templates/list</c>.</summary>
+    public static ListResourceTemplatesResult ListTemplates() =>
+        new()
+        {
+            ResourceTemplates =
+            [
+                new ResourceTemplate
+                {
+                    UriTemplate = UriPrefix + "{id}",
+                    Name = "A session's calls",
+                    MimeType = JsonMediaType,
+                },
+            ],
+        };
+
+    /// <summary>Handles <c>resources/read</c>.</summary>
+    /// <exception cref="McpProtocolException">The session does not exist.</exception>
+    public async ValueTask<ReadResourceResult> ReadAsync(string uri, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var session = uri.StartsWith(UriPrefix, StringComparison.Ordinal)
+                ? await api.CallAsync(new StateGet(uri[UriPrefix.Length..]), cancellationToken)
+                : throw new HyperspaceException($"Resource '{uri}' not found. Session URIs have the form {UriPrefix}ID.");
+            return new ReadResourceResult
+            {
+                Contents =
+                [
+                    new TextResourceContents
+                    {
+                        Uri = uri,
+                        MimeType = JsonMediaType,
+                        Text = JsonSerializer.Serialize(session, ApiJson.Options),
+                    },
+                ],
+            };
+        }
+        catch (HyperspaceException e)
+        {
+            // SEP-2164: a missing resource uses the generic invalid-params code, with the URI in the error data.
+            var missing = e.Code is null or ErrorCodes.SessionNotFound or ErrorCodes.InvalidParams;
+            throw new McpProtocolException(e.Message, missing ? McpErrorCode.InvalidParams : McpErrorCode.InternalError) { Data = { ["uri"] = uri } };
+        }
+    }
+}

@@ -1,0 +1,104 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
+using Hyperspace.Actors.Common;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Endpoints.Remoting;
+
+/// <summary>
+/// The allowlist of actor systems that can call a peer. Each client and the peer authenticate each other by pinned certificates. Subject names, issuers and
+/// validity dates are not checked.
+/// </summary>
+internal sealed class RemoteClientAllowlist(string dataDirectory)
+{
+    /// <summary>The name of the file that holds the peer's certificate and private key.</summary>
+    public const string CertificateFile = "akka.pfx";
+
+    /// <summary>The name of the file that maps client names to their certificates.</summary>
+    public const string ClientsFile = "akka-clients.json";
+
+    private readonly string _clientsFile = Path.Combine(dataDirectory, ClientsFile);
+
+    /// <summary>Loads the peer's certificate, or creates it if it does not exist.</summary>
+    /// <exception cref="CommandException">The certificate file is corrupt or cannot be read or written.</exception>
+    public X509Certificate2 LoadOrCreateLocalCertificate()
+    {
+        var path = Path.Combine(dataDirectory, CertificateFile);
+        try
+        {
+            if (!File.Exists(path))
+            {
+                PrivateFiles.Write(path, SelfSignedCertificate.Create("hyperspace", TimeProvider.System.GetUtcNow()));
+            }
+
+            return X509CertificateLoader.LoadPkcs12FromFile(path, null);
+        }
+        catch (CryptographicException e)
+        {
+            throw new CommandException($"{path} is corrupt: {e.Message} Restore it from a backup, or delete it and create new keys for all actor systems.");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException($"Cannot read or create the peer's certificate for remote actor systems: {e.Message}");
+        }
+    }
+
+    /// <summary>Returns the certificates of the currently allowed clients, by name.</summary>
+    /// <exception cref="CommandException">The allowlist file is corrupt or cannot be read.</exception>
+    public IReadOnlyDictionary<string, byte[]> Read()
+    {
+        try
+        {
+            return File.Exists(_clientsFile)
+                ? JsonSerializer.Deserialize<Dictionary<string, byte[]>>(File.ReadAllBytes(_clientsFile)) ?? throw new JsonException("Expected a JSON object, but found null.")
+                : new Dictionary<string, byte[]>();
+        }
+        catch (JsonException e)
+        {
+            throw new CommandException($"{_clientsFile} is corrupt: {e.Message} Delete it and allow the actor systems again.");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException($"Cannot read the list of allowed actor systems: {e.Message}");
+        }
+    }
+
+    /// <summary>Returns whether a certificate belongs to an allowed client.</summary>
+    public bool IsAllowed(X509Certificate2? presented) =>
+        presented is not null && Read().Values.Any(known => presented.RawDataMemory.Span.SequenceEqual(known));
+
+    /// <summary>
+    /// Adds a client to the allowlist. Returns the client's key, the client's certificate and the peer's certificate as PKCS #12 without a password.
+    /// </summary>
+    /// <exception cref="CommandException">A client with that name already exists.</exception>
+    public byte[] Allow(string name)
+    {
+        var clients = Read().ToDictionary();
+        using var localCertificate = LoadOrCreateLocalCertificate();
+        using var key = X509CertificateLoader.LoadPkcs12(SelfSignedCertificate.Create(name, TimeProvider.System.GetUtcNow()), null, X509KeyStorageFlags.Exportable);
+        if (!clients.TryAdd(name, key.RawData))
+        {
+            throw new CommandException($"An actor system named '{name}' is already allowed. Choose another name, or run 'hyperspace akka withdraw' for the existing name first.");
+        }
+
+        PrivateFiles.Write(_clientsFile, JsonSerializer.SerializeToUtf8Bytes(clients));
+        using var peer = X509CertificateLoader.LoadCertificate(localCertificate.RawData);
+        return new X509Certificate2Collection { key, peer }.Export(X509ContentType.Pkcs12)!;
+    }
+
+    /// <summary>Removes a client from the allowlist.</summary>
+    /// <exception cref="CommandException">No client has that name.</exception>
+    public void Revoke(string name)
+    {
+        var clients = Read().ToDictionary();
+        if (!clients.Remove(name))
+        {
+            throw new CommandException(
+                clients.Count == 0 ? "The list of allowed actor systems is empty." : $"No allowed actor system is named '{name}'. Allowed: {string.Join(", ", clients.Keys)}."
+            );
+        }
+
+        PrivateFiles.Write(_clientsFile, JsonSerializer.SerializeToUtf8Bytes(clients));
+    }
+}

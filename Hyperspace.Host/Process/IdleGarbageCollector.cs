@@ -1,0 +1,77 @@
+namespace Hyperspace.Host.Process;
+
+/// <summary>
+/// Runs a garbage collection when the peer is idle, to return memory used during startup or heavy load to the operating system. The runtime itself collects
+/// only when it needs more memory.
+/// </summary>
+internal sealed class IdleGarbageCollector : IDisposable
+{
+    /// <summary>The delay between startup and the first garbage collection.</summary>
+    public static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(5);
+
+    /// <summary>The interval between checks of the allocated bytes.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
+
+    /// <summary>The number of consecutive idle intervals before a garbage collection. Sessions have been passivated by then.</summary>
+    public const int IdleIntervals = 5;
+
+    /// <summary>The bytes allocated per interval below which the peer counts as idle. This is about 50 calls.</summary>
+    public const long IdleBytes = 4 << 20;
+
+    /// <summary>The minimum number of bytes allocated since the last garbage collection that justifies another collection.</summary>
+    public const long WorkBytes = 64 << 20;
+
+    /// <summary>
+    /// The maximum heap size for a blocking collection, in bytes. Larger heaps are collected only in the background, because <see cref="Collect"/> blocks
+    /// incoming calls.
+    /// </summary>
+    public const long MaxHeapBytes = 128 << 20;
+
+    private readonly Func<(long Allocated, long Heap)> _measure;
+    private readonly Action _collect;
+    private readonly Action _collectInBackground;
+    private readonly ITimer _timer;
+    private long? _allocatedAtLastCollection;
+    private long _allocated;
+    private int _idleIntervalCount;
+    private bool _isHeapKnown;
+
+    /// <summary>Creates a collector that monitors the current process.</summary>
+    public IdleGarbageCollector(TimeProvider time)
+        : this(time, () => (GC.GetTotalAllocatedBytes(), GC.GetTotalMemory(forceFullCollection: false)), Collect, CollectInBackground) { }
+
+    /// <param name="time">The clock.</param>
+    /// <param name="measure">Returns the total bytes allocated so far and the current heap size in bytes.</param>
+    /// <param name="collect">Runs a blocking garbage collection.</param>
+    /// <param name="collectInBackground">Starts a background collection, which reveals how much of the heap is garbage.</param>
+    public IdleGarbageCollector(TimeProvider time, Func<(long Allocated, long Heap)> measure, Action collect, Action collectInBackground)
+    {
+        (_measure, _collect, _collectInBackground) = (measure, collect, collectInBackground);
+        _timer = time.CreateTimer(_ => CheckAllocations(), null, InitialDelay, Interval);
+    }
+
+    /// <summary>Runs a full, compacting garbage collection and releases all unused memory. Blocks all threads while it runs.</summary>
+    public static void Collect() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+
+    public void Dispose() => _timer.Dispose();
+
+    private static void CollectInBackground() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+
+    private void CheckAllocations()
+    {
+        var (allocated, heap) = _measure();
+        (_idleIntervalCount, _allocated) = (allocated - _allocated < IdleBytes ? _idleIntervalCount + 1 : 0, allocated);
+        var isDue = _idleIntervalCount >= IdleIntervals && allocated - _allocatedAtLastCollection >= WorkBytes;
+        if (_allocatedAtLastCollection is null || (isDue && heap <= MaxHeapBytes))
+        {
+            _allocatedAtLastCollection = allocated;
+            _collect();
+        }
+        else if (isDue && !_isHeapKnown)
+        {
+            _collectInBackground();
+        }
+
+        _isHeapKnown = isDue;
+    }
+}

@@ -1,0 +1,150 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Common.Logging;
+using Hyperspace.Libp2p.Multiformats;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Host.Process;
+
+/// <summary>
+/// Warms up the JIT in a follower by running a paid call between two temporary peers. This precompiles the code for startup and the first calls, so the real
+/// peer is ready much sooner after a failover. The temporary peers have their own directories, identities and clusters, and listen on loopback only.
+/// </summary>
+/// <param name="status">The process status that records whether the warm-up is running, or null to skip reporting.</param>
+internal sealed class JitWarmUp(ProcessStatus? status) : IAsyncDisposable
+{
+    private const string Name = "warm-up";
+    private readonly CancellationTokenSource _stop = new();
+    private readonly TaskCompletionSource _disposing = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Task _running = Task.CompletedTask;
+
+    /// <summary>Starts the warm-up in the background. Call this method only once.</summary>
+    public void Start()
+    {
+        SetWarmingUp(true);
+        _running = Task.Run(RunAsync);
+    }
+
+    /// <summary>
+    /// Cancels the warm-up. Code that is already compiled remains useful. The temporary peers are stopped later, in <see cref="DisposeAsync"/>, when the real
+    /// peer has started and needs less CPU.
+    /// </summary>
+    public Task CancelAsync() => _stop.CancelAsync();
+
+    /// <summary>Cancels the warm-up and waits until the temporary peers have stopped.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await CancelAsync();
+        _disposing.TrySetResult();
+        await _running;
+        _stop.Dispose();
+    }
+
+    private async Task RunAsync()
+    {
+        try
+        {
+            var directory = Directory.CreateTempSubdirectory("hyperspace-warm-up-");
+            try
+            {
+                await TradeAsync(directory);
+            }
+            finally
+            {
+                directory.Delete(recursive: true);
+            }
+        }
+        catch (Exception e)
+        {
+            // The real peer works without a warm-up, and a canceled warm-up can fail with many exception types.
+            if (!_stop.IsCancellationRequested)
+            {
+                await Console.Error.WriteLineAsync($"Warm-up failed, so failover to this process will take a few seconds longer: {e.Message}");
+            }
+        }
+
+        if (!_stop.IsCancellationRequested)
+        {
+            // Free the temporary peers' memory. Only the compiled code is still needed.
+            IdleGarbageCollector.Collect();
+        }
+    }
+
+    private void SetWarmingUp(bool isWarmingUp)
+    {
+        if (status is not null)
+        {
+            status.IsWarmingUp = isWarmingUp;
+        }
+    }
+
+    private async Task TradeAsync(DirectoryInfo directory)
+    {
+        PeerProcess? seller = null;
+        PeerProcess? buyer = null;
+        try
+        {
+            seller = await StartAsync(directory.CreateSubdirectory("seller"), []);
+            buyer = await StartAsync(directory.CreateSubdirectory("buyer"), [Multiaddr.Parse(seller.Listen[0])]);
+            await TradeAsync(directory, seller, buyer);
+        }
+        finally
+        {
+            SetWarmingUp(false);
+            if (_stop.IsCancellationRequested)
+            {
+                await _disposing.Task;
+            }
+
+            await (buyer?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await (seller?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+    }
+
+    private async Task TradeAsync(DirectoryInfo directory, PeerProcess seller, PeerProcess buyer)
+    {
+        using var sellerApi = ApiClient.ForDataDirectory(Path.Combine(directory.FullName, "seller"));
+        using var buyerApi = ApiClient.ForDataDirectory(Path.Combine(directory.FullName, "buyer"));
+        await CallAsync(sellerApi, "memory.store", """{ "content": "warm" }""");
+        await CallAsync(sellerApi, "selfImproving.recordTrajectory", """{ "taskType": "warm-up", "steps": [{ "name": "start" }], "reward": 1 }""");
+        var tool = StrictJson.ParseNode(
+            """{ "description": "Finds nothing.", "capabilities": ["warm-up"], "inputSchema": { "type": "object" }, "price": 0.001 }"""
+        )!;
+        tool["name"] = Name;
+        tool["provider"] = new JsonObject
+        {
+            ["type"] = "builtin",
+            ["tool"] = "docs-search",
+            ["folder"] = directory.CreateSubdirectory("documents").FullName,
+        };
+        await sellerApi.CallAsync("tool.register", tool.AsObject(), _stop.Token);
+        var session = (await CallAsync(buyerApi, "state.begin", """{ "budget": { "max": 1 } }"""))!["id"]!.GetValue<string>();
+        var call = new JsonObject
+        {
+            ["toolId"] = $"{seller.PeerId}/{Name}",
+            ["sessionId"] = session,
+            ["params"] = new JsonObject { ["query"] = "warm" },
+            ["maxPrice"] = 1,
+        };
+        await buyerApi.CallAsync("tool.invoke", call, _stop.Token);
+    }
+
+    private Task<JsonNode?> CallAsync(ApiClient api, string method, string parameters) =>
+        api.CallAsync(method, StrictJson.ParseNode(parameters)!.AsObject(), _stop.Token);
+
+    private Task<PeerProcess> StartAsync(DirectoryInfo directory, IReadOnlyList<Multiaddr> bootstrap) =>
+        PeerProcess.StartAsync(
+            new PeerOptions
+            {
+                DataDirectory = directory.FullName,
+                Bootstrap = bootstrap,
+                Cluster = new ClusterEndpoint("127.0.0.1", 0),
+            },
+            0,
+            new LogSettings(LogLevel.None),
+            _stop.Token
+        );
+}
