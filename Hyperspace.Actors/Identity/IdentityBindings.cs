@@ -19,12 +19,12 @@ public sealed record VerifiedBinding(PeerId Peer, ReadOnlyMemory<byte> Address, 
 /// </summary>
 public static class IdentityBindings
 {
-    private const string Primary = "IdentityBinding";
+    private const string PrimaryType = "IdentityBinding";
     private static readonly byte[] Domain = "hyperspace-identity-binding:1"u8.ToArray();
     private static readonly byte[] Separator = new TypedDataDomain("Hyperspace Identity", "1").ComputeSeparator();
 
     private static readonly TypedData Types = new(
-        new Dictionary<string, IReadOnlyList<TypedDataField>> { [Primary] = [new("peerId", "string"), new("wallet", "address"), new("issuedMs", "uint64")] }
+        new Dictionary<string, IReadOnlyList<TypedDataField>> { [PrimaryType] = [new("peerId", "string"), new("wallet", "address"), new("issuedMs", "uint64")] }
     );
 
     /// <summary>Creates a binding in which the peer key and the wallet sign each other.</summary>
@@ -92,7 +92,7 @@ public static class IdentityBindings
     private static byte[] WalletDigest(PeerId peer, ReadOnlySpan<byte> address, ulong issuedMs) =>
         Types.Digest(
             Separator,
-            Primary,
+            PrimaryType,
             new Dictionary<string, object>
             {
                 ["peerId"] = peer.ToString(),

@@ -25,7 +25,7 @@ public static partial class IdentityStore
     private const long MaxFileBytes = 4096;
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode OwnerDirectory = OwnerOnly | UnixFileMode.UserExecute;
-    private const UnixFileMode Others =
+    private const UnixFileMode GroupOrOtherAccess =
         UnixFileMode.GroupRead
         | UnixFileMode.GroupWrite
         | UnixFileMode.GroupExecute
@@ -61,7 +61,7 @@ public static partial class IdentityStore
     }
 
     /// <summary>Returns whether a data directory contains an identity.</summary>
-    public static bool IsIn(string dataDirectory) => File.Exists(Path.Combine(dataDirectory, KeyFile));
+    public static bool Exists(string dataDirectory) => File.Exists(Path.Combine(dataDirectory, KeyFile));
 
     private static T LoadKey<T>(string path, string prefix, Func<byte[], T> read, Func<byte[]> generate)
     {
@@ -119,7 +119,7 @@ public static partial class IdentityStore
 
     private static byte[] Read(string path)
     {
-        if (!OperatingSystem.IsWindows() && (File.GetUnixFileMode(path) & Others) != 0)
+        if (!OperatingSystem.IsWindows() && (File.GetUnixFileMode(path) & GroupOrOtherAccess) != 0)
         {
             throw new IdentityStoreException(
                 $"Other users on this machine can access {path}. Run: chmod 600 '{path}'. "

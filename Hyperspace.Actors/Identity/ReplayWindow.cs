@@ -65,9 +65,9 @@ public sealed class ReplayWindow(int capacity)
         received = received.Add(Clock, key);
         if (latest.Count > _capacity)
         {
-            var (unheardSince, unheard) = received.First();
-            received = received.Remove(unheardSince);
-            latest = latest.Remove(unheard);
+            var (leastRecentAt, leastRecent) = received.First();
+            received = received.Remove(leastRecentAt);
+            latest = latest.Remove(leastRecent);
         }
 
         var next = new ReplayWindow(_capacity)

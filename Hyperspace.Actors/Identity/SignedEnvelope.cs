@@ -46,11 +46,11 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
             Counter = time.Counter,
             ExpiresMs = lifetime is { } life ? time.WallMs + (ulong)life.TotalMilliseconds : 0,
         };
-        var signed = SignedBytesOf(envelope);
+        var signed = GetSignedBytes(envelope);
         envelope.Signature = ByteString.CopyFrom(author.Sign(signed));
         var bytes = envelope.ToByteArray();
         return bytes.Length <= MaxBytes
-            ? new SignedEnvelope(IdOf(signed), type, author.PeerId, time, payload, bytes)
+            ? new SignedEnvelope(ComputeId(signed), type, author.PeerId, time, payload, bytes)
             : throw new ArgumentException($"The envelope is {bytes.Length} bytes; the maximum is {MaxBytes}.", nameof(payload));
     }
 
@@ -80,7 +80,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         }
 
         var nowMs = (ulong)now.ToUnixTimeMilliseconds();
-        var signed = SignedBytesOf(envelope);
+        var signed = GetSignedBytes(envelope);
         reason = envelope switch
         {
             { Version: not Version } => $"envelope version {envelope.Version} is not supported",
@@ -93,7 +93,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         return reason.Length > 0
             ? null
             : new SignedEnvelope(
-                IdOf(signed),
+                ComputeId(signed),
                 envelope.Type,
                 author.PeerId,
                 new HybridTime(envelope.WallMs, envelope.Counter),
@@ -130,7 +130,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         try
         {
             var envelope = Parser.ParseFrom(bytes.Span);
-            return IdOf(SignedBytesOf(envelope)) == id
+            return ComputeId(GetSignedBytes(envelope)) == id
                 ? new SignedEnvelope(
                     id,
                     envelope.Type,
@@ -150,7 +150,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     /// <summary>
     /// Returns the bytes that the author signs (docs/protocol.md, "Envelopes"). The result is independent of protobuf field order and unknown fields.
     /// </summary>
-    private static byte[] SignedBytesOf(Envelope envelope)
+    private static byte[] GetSignedBytes(Envelope envelope)
     {
         var writer = new ArrayBufferWriter<byte>(envelope.Payload.Length + 192);
         SignedBytes.Append(writer, Domain);
@@ -164,5 +164,5 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         return writer.WrittenSpan.ToArray();
     }
 
-    private static string IdOf(byte[] signed) => Convert.ToHexStringLower(SHA256.HashData(signed));
+    private static string ComputeId(byte[] signed) => Convert.ToHexStringLower(SHA256.HashData(signed));
 }

@@ -24,7 +24,7 @@ internal static class PeerFencingTable
     )
     {
         var url = database.Url;
-        if (!IdentityStore.IsIn(dataDirectory) && await GetOwnerAsync(connection, cancellationToken).ConfigureAwait(false) is { PeerId: var existingPeerId })
+        if (!IdentityStore.Exists(dataDirectory) && await GetOwnerAsync(connection, cancellationToken).ConfigureAwait(false) is { PeerId: var existingPeerId })
         {
             throw new DatabaseException(
                 $"{url} belongs to peer {existingPeerId}, but its keys are not in {dataDirectory}. "

@@ -39,7 +39,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
     /// <exception cref="CommandException">The directory contains no peer, or its keys are unusable.</exception>
     public static ClusterKeys Read(string dataDirectory)
     {
-        if (!IdentityStore.IsIn(dataDirectory))
+        if (!IdentityStore.Exists(dataDirectory))
         {
             throw new CommandException($"No peer found in {dataDirectory}. Specify the peer's data directory with --data.");
         }
@@ -94,7 +94,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
     /// <exception cref="CommandException">The directory already has an identity.</exception>
     public void WriteTo(string dataDirectory)
     {
-        if (IdentityStore.IsIn(dataDirectory))
+        if (IdentityStore.Exists(dataDirectory))
         {
             var existingPeerId = IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).PeerId.ToString();
             throw new CommandException(
