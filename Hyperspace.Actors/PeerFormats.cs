@@ -45,7 +45,7 @@ public static class PeerFormats
     public static IReadOnlyList<string> All { get; } =
     [
         .. Formats.SelectMany(format => format.Format.Manifests.Select(manifest => $"{format.Name}/{manifest}")),
-        .. Enumerable.Range(1, ExperienceFile.Version).Select(version => $"{ExperienceFile.FileName}:{version}"),
+        .. Enumerable.Range(1, ExperienceFile.SchemaVersion).Select(version => $"{ExperienceFile.FileName}:{version}"),
         .. Enumerable.Range(1, MatrixStore.Version).Select(version => $"{MatrixStore.FileName}:{version}"),
         SharedStore.Format,
     ];

@@ -21,7 +21,7 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
     public const string EntityId = "all";
 
     private readonly SortedSet<string> _followed = new(StringComparer.Ordinal);
-    private readonly AuthorRateLimiter _joins = new(perWindow: 1, window: TimeSpan.FromMinutes(1), maxAuthors: 64);
+    private readonly AuthorRateLimiter _joinRateLimiter = new(perWindow: 1, window: TimeSpan.FromMinutes(1), maxAuthors: 64);
     private readonly IReadOnlyActorRegistry _registry;
 
     public FollowedTaskTypesActor(IReadOnlyActorRegistry registry, TimeProvider time)
@@ -30,13 +30,13 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
         _registry = registry;
         Recover<TaskTypeRemembered>(e => _followed.Add(e.TaskType));
         Recover<RecoveryCompleted>(_ => StartAll());
-        Command<FollowMessages.Remember>(OnRemember);
-        Command<FollowMessages.Ask>(ask => Sender.Tell(new FollowMessages.FollowStatus(ask.TaskType, _followed.Contains(ask.TaskType))));
+        Command<FollowMessages.AddFollowed>(OnAddFollowed);
+        Command<FollowMessages.GetFollowStatus>(ask => Sender.Tell(new FollowMessages.FollowStatus(ask.TaskType, _followed.Contains(ask.TaskType))));
         Command<FollowMessages.PeerJoined>(joined =>
         {
-            if (_joins.Allows(joined.Peer.ToString(), time.GetUtcNow()))
+            if (_joinRateLimiter.Allows(joined.Peer.ToString(), time.GetUtcNow()))
             {
-                TellAll(taskType => new TaskTypeMessages.SyncWith(taskType, joined.Peer));
+                SendToAll(taskType => new TaskTypeMessages.SyncWith(taskType, joined.Peer));
             }
         });
         Command<FollowMessages.StartAll>(_ => StartAll());
@@ -48,11 +48,11 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
             new Refusal(ErrorCodes.JournalFailed, "Failed to persist the followed task type. Check the disk or the database, then try again.")
         );
 
-    private void OnRemember(FollowMessages.Remember command)
+    private void OnAddFollowed(FollowMessages.AddFollowed command)
     {
         if (_followed.Contains(command.TaskType))
         {
-            Sender.Tell(new FollowMessages.Remembered(command.TaskType));
+            Sender.Tell(new FollowMessages.FollowedAdded(command.TaskType));
         }
         else if (_followed.Count >= MaxTaskTypes)
         {
@@ -67,14 +67,14 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
             Persist(new TaskTypeRemembered { TaskType = command.TaskType }, e =>
             {
                 _followed.Add(e.TaskType);
-                Sender.Tell(new FollowMessages.Remembered(e.TaskType));
+                Sender.Tell(new FollowMessages.FollowedAdded(e.TaskType));
             });
         }
     }
 
-    private void StartAll() => TellAll(taskType => new TaskTypeMessages.Start(taskType));
+    private void StartAll() => SendToAll(taskType => new TaskTypeMessages.Start(taskType));
 
-    private void TellAll(Func<string, object> message)
+    private void SendToAll(Func<string, object> message)
     {
         foreach (var taskType in _followed)
         {

@@ -23,7 +23,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private readonly ISwitch _network;
     private readonly IExperienceStore _store;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private IDisposable? _observation;
+    private IDisposable? _peerSubscription;
 
     public LearningActor(IActorRef taskTypes, IActorRef followed, ISwitch network, IExperienceStore store)
     {
@@ -38,13 +38,13 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
             else
             {
-                Sender.Tell(TrajectoryRules.BadTaskType());
+                Sender.Tell(TrajectoryRules.InvalidTaskType());
             }
         });
         Receive<IFollowMessage>(_followed.Tell);
         Receive<HealthProbe>(_followed.Forward);
-        Receive<FindUnfinished>(_ => _store.UnfinishedTaskTypesAsync().PipeTo(Self, success: found => new Unfinished(found)));
-        Receive<Unfinished>(found =>
+        Receive<FindUnfinishedTaskTypes>(_ => _store.GetUnfinishedTaskTypesAsync().PipeTo(Self, success: found => new UnfinishedTaskTypesFound(found)));
+        Receive<UnfinishedTaskTypesFound>(found =>
         {
             foreach (var taskType in found.TaskTypes)
             {
@@ -61,20 +61,20 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         // Repeat periodically. Otherwise an entity that stopped after a journal failure or the loss of its process would receive no gossip until its next
         // message.
         Timers.StartPeriodicTimer(nameof(FollowMessages.StartAll), new FollowMessages.StartAll(), StartDelay, StartInterval);
-        Timers.StartSingleTimer(nameof(FindUnfinished), FindUnfinished.Instance, StartDelay);
-        _observation = _network.Observe(new Observer(_followed));
+        Timers.StartSingleTimer(nameof(FindUnfinishedTaskTypes), FindUnfinishedTaskTypes.Instance, StartDelay);
+        _peerSubscription = _network.Observe(new PeerObserver(_followed));
     }
 
-    protected override void PostStop() => _observation?.Dispose();
+    protected override void PostStop() => _peerSubscription?.Dispose();
 
-    private sealed record Unfinished(IReadOnlyList<string> TaskTypes);
+    private sealed record UnfinishedTaskTypesFound(IReadOnlyList<string> TaskTypes);
 
-    private sealed class FindUnfinished
+    private sealed class FindUnfinishedTaskTypes
     {
-        public static FindUnfinished Instance { get; } = new();
+        public static FindUnfinishedTaskTypes Instance { get; } = new();
     }
 
-    private sealed class Observer(IActorRef followed) : ISwitchObserver
+    private sealed class PeerObserver(IActorRef followed) : ISwitchObserver
     {
         public void PeerIdentified(PeerRecord peer) => followed.Tell(new FollowMessages.PeerJoined(peer.Peer));
 

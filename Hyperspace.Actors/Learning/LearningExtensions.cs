@@ -54,7 +54,7 @@ public static class LearningExtensions
                     var rpc = resolver.GetService<IRpc>();
                     var network = resolver.GetService<ISwitch>();
                     var time = resolver.GetService<TimeProvider>();
-                    var bodies = new RunBodies(identity.PeerId, rpc, network, store, time);
+                    var bodies = new RunBodyService(identity.PeerId, rpc, network, store, time);
                     rpc.Handle(RpcMethods.TrajectoriesBody, bodies.Serve);
                     var trajectories = new TrajectoryServices(
                         identity,
@@ -71,7 +71,7 @@ public static class LearningExtensions
                         trajectories,
                         options.Learning,
                         new ContrastReflector(),
-                        RunReflectorOf(options.Learning, trajectories.Time, system),
+                        CreateRunReflector(options.Learning, trajectories.Time, system),
                         workingSets,
                         trust
                     );
@@ -97,12 +97,12 @@ public static class LearningExtensions
                     registry.Register<ActorKeys.Learning>(
                         system.ActorOf(ActorProps.Create(() => new LearningActor(taskTypes, followed, network, store!)), "learning")
                     );
-                    resolver.GetService<IRpc>().Handle(RpcMethods.TrajectoriesSync, TaskTypeSync.Service(taskTypes, followed).Serve);
+                    resolver.GetService<IRpc>().Handle(RpcMethods.TrajectoriesSync, TaskTypeSync.CreateService(taskTypes, followed).Serve);
                 }
             );
     }
 
-    private static IRunReflector RunReflectorOf(LearningOptions options, TimeProvider time, ActorSystem system)
+    private static IRunReflector CreateRunReflector(LearningOptions options, TimeProvider time, ActorSystem system)
     {
         if (options.Reflector is not { } endpoint)
         {

@@ -25,7 +25,7 @@ internal static class LearningJournal
     /// the clock may have been adjusted.
     /// </summary>
     /// <exception cref="InvalidDataException">The envelope fails verification, which means that the journal is corrupt.</exception>
-    public static SignedEnvelope Open(ByteString stored)
+    public static SignedEnvelope OpenEnvelope(ByteString stored)
     {
         var signedAt = DateTimeOffset.FromUnixTimeMilliseconds((long)Envelope.Parser.ParseFrom(stored).WallMs);
         return SignedEnvelope.Open(stored.Memory, signedAt, out var reason)

@@ -8,34 +8,34 @@ internal sealed class MemoryBudget<TOwner>
     where TOwner : notnull
 {
     private readonly long _limit;
-    private readonly ImmutableDictionary<TOwner, Held> _held;
+    private readonly ImmutableDictionary<TOwner, Allocation> _allocations;
 
     // The owners that are not being evicted, least recently used first.
-    private readonly ImmutableSortedDictionary<long, TOwner> _byUse;
-    private readonly long _uses;
+    private readonly ImmutableSortedDictionary<long, TOwner> _lruOrder;
+    private readonly long _nextSequence;
 
-    private MemoryBudget(long limit, ImmutableDictionary<TOwner, Held> held, ImmutableSortedDictionary<long, TOwner> byUse, long uses, long bytes)
+    private MemoryBudget(long limit, ImmutableDictionary<TOwner, Allocation> allocations, ImmutableSortedDictionary<long, TOwner> lruOrder, long nextSequence, long bytes)
     {
         _limit = limit;
-        _held = held;
-        _byUse = byUse;
-        _uses = uses;
+        _allocations = allocations;
+        _lruOrder = lruOrder;
+        _nextSequence = nextSequence;
         Bytes = bytes;
     }
 
     // Use is the owner's key in _lruOrder, or null while the owner is being evicted.
-    private sealed record Held(long Bytes, long? Use);
+    private sealed record Allocation(long Bytes, long? Use);
 
     /// <summary>The total bytes held by owners that are not being evicted.</summary>
     public long Bytes { get; }
 
     /// <summary>The number of owners that hold memory, including owners that are being evicted.</summary>
-    public int Count => _held.Count;
+    public int Count => _allocations.Count;
 
     /// <summary>Creates an empty budget.</summary>
     /// <param name="limit">The maximum total size in bytes. A single owner may exceed the limit if it is the only owner.</param>
     public static MemoryBudget<TOwner> Empty(long limit) =>
-        new(limit, ImmutableDictionary<TOwner, Held>.Empty, ImmutableSortedDictionary<long, TOwner>.Empty, 0, 0);
+        new(limit, ImmutableDictionary<TOwner, Allocation>.Empty, ImmutableSortedDictionary<long, TOwner>.Empty, 0, 0);
 
     /// <summary>
     /// Marks <paramref name="owner"/> as most recently used and updates its size. Returns the new state and the owners to evict to stay within the limit.
@@ -43,23 +43,23 @@ internal sealed class MemoryBudget<TOwner>
     public (MemoryBudget<TOwner> State, IReadOnlyList<TOwner> Evict) Use(TOwner owner, long bytes)
     {
         var without = Free(owner);
-        var (held, byUse, total) = (without._held.Add(owner, new Held(bytes, _uses)), without._byUse.Add(_uses, owner), without.Bytes + bytes);
+        var (allocations, lruOrder, total) = (without._allocations.Add(owner, new Allocation(bytes, _nextSequence)), without._lruOrder.Add(_nextSequence, owner), without.Bytes + bytes);
         var evicted = new List<TOwner>();
-        while (total > _limit && byUse.Count > 1)
+        while (total > _limit && lruOrder.Count > 1)
         {
-            var (use, oldest) = byUse.First();
-            byUse = byUse.Remove(use);
-            total -= held[oldest].Bytes;
-            held = held.SetItem(oldest, held[oldest] with { Use = null });
+            var (use, oldest) = lruOrder.First();
+            lruOrder = lruOrder.Remove(use);
+            total -= allocations[oldest].Bytes;
+            allocations = allocations.SetItem(oldest, allocations[oldest] with { Use = null });
             evicted.Add(oldest);
         }
 
-        return (new MemoryBudget<TOwner>(_limit, held, byUse, _uses + 1, total), evicted);
+        return (new MemoryBudget<TOwner>(_limit, allocations, lruOrder, _nextSequence + 1, total), evicted);
     }
 
     /// <summary>Returns the state after <paramref name="owner"/> has released all of its memory.</summary>
     public MemoryBudget<TOwner> Free(TOwner owner) =>
-        !_held.TryGetValue(owner, out var known)
+        !_allocations.TryGetValue(owner, out var known)
             ? this
-            : new(_limit, _held.Remove(owner), known.Use is { } use ? _byUse.Remove(use) : _byUse, _uses, Bytes - (known.Use is null ? 0 : known.Bytes));
+            : new(_limit, _allocations.Remove(owner), known.Use is { } use ? _lruOrder.Remove(use) : _lruOrder, _nextSequence, Bytes - (known.Use is null ? 0 : known.Bytes));
 }

@@ -9,37 +9,37 @@ namespace Hyperspace.Actors.Learning;
 /// </summary>
 internal sealed class MemoryBudgetActor : HandlerActor
 {
-    private MemoryBudget<IActorRef> _sets;
+    private MemoryBudget<IActorRef> _budget;
 
     public MemoryBudgetActor(long limit)
     {
-        _sets = MemoryBudget<IActorRef>.Empty(limit);
-        Receive<Used>(used =>
+        _budget = MemoryBudget<IActorRef>.Empty(limit);
+        Receive<MemoryUsed>(used =>
         {
             Context.Watch(Sender);
-            (_sets, var evicted) = _sets.Use(Sender, used.Bytes);
+            (_budget, var evicted) = _budget.Use(Sender, used.Bytes);
             foreach (var owner in evicted)
             {
                 owner.Tell(Evict.Instance);
             }
         });
-        Receive<Freed>(_ => Free(Sender));
-        Receive<Terminated>(ended => Free(ended.ActorRef));
+        Receive<MemoryFreed>(_ => Free(Sender));
+        Receive<Terminated>(terminated => Free(terminated.ActorRef));
     }
 
     private void Free(IActorRef owner)
     {
         Context.Unwatch(owner);
-        _sets = _sets.Free(owner);
+        _budget = _budget.Free(owner);
     }
 
     /// <summary>Reports that the sender was just used, and how many bytes it holds.</summary>
-    public sealed record Used(long Bytes);
+    public sealed record MemoryUsed(long Bytes);
 
     /// <summary>Reports that the sender has released all of its memory.</summary>
-    public sealed record Freed;
+    public sealed record MemoryFreed;
 
-    /// <summary>Instructs an owner to release its memory. An owner that cannot comply replies with <see cref="Used"/>.</summary>
+    /// <summary>Instructs an owner to release its memory. An owner that cannot comply replies with <see cref="MemoryUsed"/>.</summary>
     public sealed class Evict
     {
         /// <summary>The singleton instance.</summary>

@@ -13,33 +13,33 @@ namespace Hyperspace.Actors.Learning;
 
 /// <summary>
 /// The entity for one task type. It routes messages to the task type's runs, playbook and contexts, subscribes to its topic, and stores no data itself. The
-/// <see cref="TrajectoryExchangeActor"/> always runs. The memory-intensive children (<see cref="ActiveParts"/>) start with the first request and stop when
+/// <see cref="TrajectoryExchangeActor"/> always runs. The memory-intensive children (<see cref="TaskTypeChildren"/>) start with the first request and stop when
 /// other task types need the memory (ADR-0026).
 /// </summary>
 internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithStash
 {
     // The memory of four nearly empty actors, two of which are persistent.
-    private const long FixedBytes = 64 * 1024;
+    private const long BaseMemoryBytes = 64 * 1024;
 
     // The ratio of an envelope's memory use to its size. The envelope's records are also held in memory, indexed by author and by subject.
-    private const long TimesInMemory = 4;
+    private const long EnvelopeMemoryFactor = 4;
 
-    private static readonly Refusal PartFailed = new(ErrorCodes.JournalFailed, "The task type is restarting after a failure. Try again shortly.");
-    private static readonly TimeSpan IdleTime = TimeSpan.FromMinutes(2);
+    private static readonly Refusal ChildFailed = new(ErrorCodes.JournalFailed, "The task type is restarting after a failure. Try again shortly.");
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
     private readonly string _taskType;
     private readonly string _topic;
     private readonly LearningServices _services;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly AuthorRateLimiter _rate;
+    private readonly AuthorRateLimiter _rateLimiter;
     private readonly IActorRef _exchange;
-    private ActiveParts? _parts;
-    private bool _stopping;
-    private bool _activateAgain;
+    private TaskTypeChildren? _children;
+    private bool _isStopping;
+    private bool _shouldReactivate;
     private bool _deferredDelivered;
-    private IReadOnlyList<SignedEnvelope>? _sharedOfPlaybook;
-    private IReadOnlyList<SignedEnvelope>? _sharedOfContexts;
+    private IReadOnlyList<SignedEnvelope>? _playbookEnvelopes;
+    private IReadOnlyList<SignedEnvelope>? _contextEnvelopes;
     private long _footprint;
     private long _sharedBytes;
     private long _reportedBytes;
@@ -50,11 +50,11 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         _topic = Topics.Trajectories(taskType);
         _services = services;
         _registry = registry;
-        _rate = new AuthorRateLimiter(services.Options.MaxRecordsPerAuthorPerMinute, window: TimeSpan.FromMinutes(1), maxAuthors: 4_096);
+        _rateLimiter = new AuthorRateLimiter(services.Options.MaxRecordsPerAuthorPerMinute, window: TimeSpan.FromMinutes(1), maxAuthors: 4_096);
         _exchange = Context.Watch(
             Context.ActorOf(
                 ActorProps.Create(() =>
-                    new TrajectoryExchangeActor(taskType, services.Trajectories, envelope => TrajectoryTopicValidator.Check(envelope, taskType) == null)
+                    new TrajectoryExchangeActor(taskType, services.Trajectories, envelope => TrajectoryTopicValidator.ValidateEnvelope(envelope, taskType) == null)
                 ),
                 "exchange"
             )
@@ -68,7 +68,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     protected override void PreStart()
     {
-        Context.SetReceiveTimeout(IdleTime);
+        Context.SetReceiveTimeout(IdleTimeout);
         RequestFollowStatus();
     }
 
@@ -82,7 +82,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     private void WhenPassivated()
     {
-        InEveryState();
+        RegisterCommonHandlers();
         Receive<ITaskTypeMessage>(_ =>
         {
             Stash.Stash();
@@ -93,28 +93,28 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     /// <summary>Stashes requests until the runs are loaded and the playbook has ingested the deferred envelopes.</summary>
     private void InTransition()
     {
-        InEveryState();
+        RegisterCommonHandlers();
         Receive<ITaskTypeMessage>(_ => Stash.Stash());
     }
 
     private void WhenActive()
     {
-        InEveryState();
-        Receive<TrajectoryCommands.Record>(record => ForwardTo(record.ContextId is null ? _parts!.Runs : _parts!.Contexts, record));
-        Receive<TrajectoryCommands.Query>(query => ForwardTo(_parts!.Runs, query));
-        Receive<TrajectoryCommands.Curriculum>(ask => ForwardTo(_parts!.Contexts, ask));
-        Receive<TrajectoryCommands.Reflect>(reflect => ForwardTo(_parts!.Playbook, reflect));
-        Receive<TrajectoryCommands.GetPlaybook>(get => ForwardTo(_parts!.Playbook, get));
+        RegisterCommonHandlers();
+        Receive<TrajectoryCommands.Record>(record => ForwardTo(record.ContextId is null ? _children!.Runs : _children!.Contexts, record));
+        Receive<TrajectoryCommands.Query>(query => ForwardTo(_children!.Runs, query));
+        Receive<TrajectoryCommands.Curriculum>(ask => ForwardTo(_children!.Contexts, ask));
+        Receive<TrajectoryCommands.Reflect>(reflect => ForwardTo(_children!.Playbook, reflect));
+        Receive<TrajectoryCommands.GetPlaybook>(get => ForwardTo(_children!.Playbook, get));
         Receive<TrajectoryCommands.GetContext>(OnGetContext);
     }
 
     /// <summary>Registers the handlers that apply in every state: messages that do not need the active children, and messages from those children.</summary>
-    private void InEveryState()
+    private void RegisterCommonHandlers()
     {
         Receive<TrajectoryCommands.Preview>(preview =>
             Sender.Tell(
                 (object?)
-                    TrajectoryWire.Preview(
+                    TrajectoryMapper.Preview(
                         preview.Run,
                         _services.Trajectories.Identity.PeerId.ToString(),
                         _services.Trajectories.Time.GetUtcNow(),
@@ -124,27 +124,27 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
             )
         );
         Receive<TrajectoryCommands.Get>(_exchange.Forward);
-        Receive<TaskTypeMessages.Compare>(compare => _exchange.Forward(new TrajectoryMessages.Compare(compare.Request)));
-        Receive<TrajectoryMessages.ExperienceChanged>(OnExperienceChanged);
-        Receive<TrajectoryMessages.OwnRunKept>(kept => _parts?.Contexts.Tell(kept));
-        Receive<TrajectoryMessages.OwnRunReflected>(reflected =>
+        Receive<TaskTypeMessages.HandleSyncRequest>(compare => _exchange.Forward(new TrajectoryMessages.HandleSyncRequest(compare.Request)));
+        Receive<TrajectoryMessages.WorkingSetChanged>(OnExperienceChanged);
+        Receive<TrajectoryMessages.LocalRunRecorded>(kept => _children?.Contexts.Tell(kept));
+        Receive<TrajectoryMessages.LocalRunReflected>(reflected =>
         {
-            _parts?.Contexts.Tell(reflected);
-            _parts?.Runs.Tell(reflected);
+            _children?.Contexts.Tell(reflected);
+            _children?.Runs.Tell(reflected);
         });
         Receive<TaskTypeMessages.ResumeRuns>(_ => Activate());
         Receive<TrajectoryMessages.SharedEnvelopesChanged>(OnSharedEnvelopesChanged);
         Receive<TrajectoryMessages.RunsStored>(stored =>
         {
-            if (_parts is { IsStopping: false })
+            if (_children is { IsStopping: false })
             {
-                _parts.Runs.Tell(stored);
+                _children.Runs.Tell(stored);
             }
         });
         Receive<TrajectoryMessages.ReceivedEnvelopes>(Ingest);
         Receive<TrajectoryMessages.ActivationRequested>(_ =>
         {
-            _activateAgain = _parts is { IsStopping: true };
+            _shouldReactivate = _children is { IsStopping: true };
             Activate();
         });
         Receive<TrajectoryMessages.DeferredDelivered>(_ =>
@@ -152,23 +152,23 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
             _deferredDelivered = true;
             BecomeActiveWhenReady();
         });
-        Gossip();
-        Following();
-        Passivation();
+        RegisterGossipHandlers();
+        RegisterFollowHandlers();
+        RegisterPassivationHandlers();
     }
 
-    private void ForwardTo(IActorRef part, object question)
+    private void ForwardTo(IActorRef child, object request)
     {
-        part.Forward(question);
+        child.Forward(request);
         ReportMemory(used: true);
     }
 
-    private void OnExperienceChanged(TrajectoryMessages.ExperienceChanged changed)
+    private void OnExperienceChanged(TrajectoryMessages.WorkingSetChanged changed)
     {
-        _parts!.Playbook.Tell(changed);
-        _parts.Contexts.Tell(changed);
+        _children!.Playbook.Tell(changed);
+        _children.Contexts.Tell(changed);
         var first = _footprint == 0;
-        _footprint = FixedBytes + changed.Footprint;
+        _footprint = BaseMemoryBytes + changed.EstimatedBytes;
         ReportMemory(used: false);
         if (first)
         {
@@ -178,7 +178,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     private void BecomeActiveWhenReady()
     {
-        if (_deferredDelivered && _footprint > 0 && !_parts!.IsStopping)
+        if (_deferredDelivered && _footprint > 0 && !_children!.IsStopping)
         {
             // Report usage first, so that the task type is not evicted before it answers the request that activated it.
             ReportMemory(used: true);
@@ -187,14 +187,14 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         }
     }
 
-    private void OnSharedEnvelopesChanged(TrajectoryMessages.SharedEnvelopesChanged also)
+    private void OnSharedEnvelopesChanged(TrajectoryMessages.SharedEnvelopesChanged changed)
     {
-        (_sharedOfPlaybook, _sharedOfContexts) = Sender.Equals(_parts!.Playbook) ? (also.Envelopes, _sharedOfContexts) : (_sharedOfPlaybook, also.Envelopes);
-        if (_sharedOfPlaybook is not null && _sharedOfContexts is not null)
+        (_playbookEnvelopes, _contextEnvelopes) = Sender.Equals(_children!.Playbook) ? (changed.Envelopes, _contextEnvelopes) : (_playbookEnvelopes, changed.Envelopes);
+        if (_playbookEnvelopes is not null && _contextEnvelopes is not null)
         {
-            IReadOnlyList<SignedEnvelope> all = [.. _sharedOfPlaybook, .. _sharedOfContexts];
+            IReadOnlyList<SignedEnvelope> all = [.. _playbookEnvelopes, .. _contextEnvelopes];
             _exchange.Tell(new TrajectoryMessages.SharedEnvelopesChanged(all));
-            _sharedBytes = TimesInMemory * all.Sum(envelope => (long)envelope.Bytes.Length);
+            _sharedBytes = EnvelopeMemoryFactor * all.Sum(envelope => (long)envelope.Bytes.Length);
             ReportMemory(used: false);
         }
     }
@@ -204,9 +204,9 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     /// </summary>
     private void Ingest(TrajectoryMessages.ReceivedEnvelopes received)
     {
-        if (_parts is { IsStopping: false })
+        if (_children is { IsStopping: false })
         {
-            _parts.RecipientOf(received.Envelopes[0].Type).Tell(new TaskTypeMessages.Ingest(received.Envelopes, received.ReplyTo));
+            _children.GetRecipient(received.Envelopes[0].Type).Tell(new TaskTypeMessages.Ingest(received.Envelopes, received.ReplyTo));
         }
         else
         {
@@ -216,9 +216,9 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     private void Activate()
     {
-        if (_parts is null && !_stopping)
+        if (_children is null && !_isStopping)
         {
-            _parts = new ActiveParts(Context, _taskType, _services, _registry);
+            _children = new TaskTypeChildren(Context, _taskType, _services, _registry);
             _deferredDelivered = false;
             _exchange.Tell(new TrajectoryMessages.DeliverDeferred());
             Become(InTransition);
@@ -227,26 +227,26 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     private void Passivate()
     {
-        AnswerContexts();
-        _parts!.Stop();
+        FlushContextRequests();
+        _children!.Stop();
         Become(InTransition);
     }
 
-    private void Passivation()
+    private void RegisterPassivationHandlers()
     {
         Receive<MemoryBudgetActor.Evict>(_ =>
         {
-            if (_parts is not { IsStopping: false })
+            if (_children is not { IsStopping: false })
             {
                 return;
             }
 
             // Stay active if this is a duplicate eviction request or if context requests are waiting for neighbors.
-            if (_reportedBytes == 0 || _contexts.Count > 0)
+            if (_reportedBytes == 0 || _pendingContextRequests.Count > 0)
             {
                 ReportMemory(used: true);
             }
-            else if (_following)
+            else if (_isFollowing)
             {
                 Passivate();
             }
@@ -258,8 +258,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         Receive<ReceiveTimeout>(_ => Context.Parent.Tell(new Passivate(StopEntity.Instance)));
         Receive<StopEntity>(_ =>
         {
-            _stopping = true;
-            if (_parts is null)
+            _isStopping = true;
+            if (_children is null)
             {
                 Context.Stop(Self);
             }
@@ -268,16 +268,16 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
                 Passivate();
             }
         });
-        Receive<Terminated>(ended =>
+        Receive<Terminated>(terminated =>
         {
-            if (_parts is not { IsStopping: true } || ended.ActorRef.Equals(_exchange))
+            if (_children is not { IsStopping: true } || terminated.ActorRef.Equals(_exchange))
             {
-                Context.System.EventStream.Publish(new StoppedByJournal(Self, PartFailed));
-                _followers.ForEach(follower => follower.Tell(PartFailed));
-                _contexts.ForEach(waiting => waiting.ReplyTo.Tell(PartFailed));
+                Context.System.EventStream.Publish(new StoppedByJournal(Self, ChildFailed));
+                _pendingFollowCallers.ForEach(caller => caller.Tell(ChildFailed));
+                _pendingContextRequests.ForEach(waiting => waiting.ReplyTo.Tell(ChildFailed));
                 Context.Stop(Self);
             }
-            else if (_parts.OnStopped(ended.ActorRef))
+            else if (_children.OnStopped(terminated.ActorRef))
             {
                 OnPassivated();
             }
@@ -286,14 +286,14 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     private void OnPassivated()
     {
-        (_parts, _sharedOfPlaybook, _sharedOfContexts) = (null, null, null);
+        (_children, _playbookEnvelopes, _contextEnvelopes) = (null, null, null);
         (_footprint, _sharedBytes, _reportedBytes) = (0, 0, 0);
-        if (_stopping)
+        if (_isStopping)
         {
             // Return the messages that arrived during passivation to the shard, for delivery to the next incarnation.
-            foreach (var question in Stash.ClearStash())
+            foreach (var request in Stash.ClearStash())
             {
-                Context.Parent.Tell(question.Message, question.Sender);
+                Context.Parent.Tell(request.Message, request.Sender);
             }
 
             Context.Stop(Self);
@@ -301,12 +301,12 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         }
 
         _exchange.Tell(new TrajectoryMessages.Passivated());
-        _services.MemoryBudget.Tell(new MemoryBudgetActor.Freed());
+        _services.MemoryBudget.Tell(new MemoryBudgetActor.MemoryFreed());
         Become(WhenPassivated);
         Stash.UnstashAll();
-        if (_activateAgain)
+        if (_shouldReactivate)
         {
-            _activateAgain = false;
+            _shouldReactivate = false;
             Activate();
         }
     }
@@ -318,7 +318,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         if (used || (_reportedBytes > 0 && bytes > _reportedBytes + (_reportedBytes / 8)))
         {
             _reportedBytes = bytes;
-            _services.MemoryBudget.Tell(new MemoryBudgetActor.Used(bytes));
+            _services.MemoryBudget.Tell(new MemoryBudgetActor.MemoryUsed(bytes));
         }
     }
 }

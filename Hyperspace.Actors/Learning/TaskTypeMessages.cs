@@ -20,7 +20,7 @@ internal static class TaskTypeMessages
     public sealed record SyncWith(string TaskType, PeerId Peer) : ITaskTypeMessage;
 
     /// <summary>A set reconciliation request from a neighbor. The reply is a <see cref="SetSyncReply"/>.</summary>
-    public sealed record Compare(SetSyncRequest Request) : ITaskTypeMessage
+    public sealed record HandleSyncRequest(SetSyncRequest Request) : ITaskTypeMessage
     {
         /// <inheritdoc/>
         public string TaskType => Request.Set;
@@ -38,10 +38,10 @@ internal static class TaskTypeMessages
             : this([envelope]) { }
 
         /// <summary>Replies with the ids of the envelopes that were not stored.</summary>
-        public void Answer(IEnumerable<SignedEnvelope> kept) =>
+        public void Acknowledge(IEnumerable<SignedEnvelope> stored) =>
             ReplyTo?.Tell(
                 new TrajectoryMessages.Ingested([
-                    .. Envelopes.Select(envelope => envelope.Id).Except(kept.Select(envelope => envelope.Id), StringComparer.Ordinal),
+                    .. Envelopes.Select(envelope => envelope.Id).Except(stored.Select(envelope => envelope.Id), StringComparer.Ordinal),
                 ])
             );
     }
@@ -53,20 +53,20 @@ internal interface IFollowMessage;
 /// <summary>The messages of the actor that maintains the list of followed task types.</summary>
 internal static class FollowMessages
 {
-    /// <summary>Permanently adds a task type to the followed list. The reply is <see cref="Remembered"/> or <see cref="Refused"/>.</summary>
-    public sealed record Remember(string TaskType) : IFollowMessage;
+    /// <summary>Permanently adds a task type to the followed list. The reply is <see cref="FollowedAdded"/> or <see cref="Refused"/>.</summary>
+    public sealed record AddFollowed(string TaskType) : IFollowMessage;
 
     /// <summary>Queries whether a task type is followed. The reply is <see cref="FollowStatus"/>.</summary>
-    public sealed record Ask(string TaskType) : IFollowMessage;
+    public sealed record GetFollowStatus(string TaskType) : IFollowMessage;
 
     /// <summary>Confirms that the task type is persisted as followed.</summary>
-    public sealed record Remembered(string TaskType);
+    public sealed record FollowedAdded(string TaskType);
 
     /// <summary>Reports that the task type could not be followed.</summary>
     public sealed record Refused(Contracts.Refusal Refusal);
 
     /// <summary>Reports whether a task type is followed.</summary>
-    public sealed record FollowStatus(string TaskType, bool Followed);
+    public sealed record FollowStatus(string TaskType, bool IsFollowed);
 
     /// <summary>Starts the entity of every followed task type that is not already running.</summary>
     public sealed record StartAll : IFollowMessage;

@@ -47,7 +47,7 @@ public static class TrajectoryTopicValidator
             return null;
         }
 
-        var refusal = Check(envelope, topic[Topics.TrajectoriesPrefix.Length..]);
+        var refusal = ValidateEnvelope(envelope, topic[Topics.TrajectoriesPrefix.Length..]);
         reason = refusal?.Message ?? "";
         return refusal is null ? envelope : null;
     }
@@ -56,7 +56,7 @@ public static class TrajectoryTopicValidator
     /// Validates that a verified envelope from another peer belongs to the task type and is within all limits. Returns a refusal, or null if the envelope is
     /// valid.
     /// </summary>
-    internal static Refusal? Check(SignedEnvelope envelope, string taskType)
+    internal static Refusal? ValidateEnvelope(SignedEnvelope envelope, string taskType)
     {
         Refusal? refusal;
         if (envelope.Type == EnvelopeTypes.PlaybookDelta)
@@ -69,7 +69,7 @@ public static class TrajectoryTopicValidator
         }
         else
         {
-            KeptTrajectory.ReadShared(envelope, taskType, out refusal);
+            StoredTrajectory.ReadRemote(envelope, taskType, out refusal);
         }
 
         return refusal;

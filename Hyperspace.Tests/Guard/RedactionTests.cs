@@ -236,7 +236,7 @@ public class RedactionTests
     {
         const string Secret = "mallory@example.org";
         var step = new TrajectoryStepView(Secret, Secret, Secret, Secret, Secret, default, TimeSpan.Zero, true, Secret);
-        var wire = TrajectoryWire.FromRecord(new TrajectoryCommands.Record(Runs.TaskType, Secret, [step], Secret, 1, Secret), Runs.Now, out _)!;
+        var wire = TrajectoryMapper.FromRecord(new TrajectoryCommands.Record(Runs.TaskType, Secret, [step], Secret, 1, Secret), Runs.Now, out _)!;
         Assert.DoesNotContain("mallory", wire.ToString(), StringComparison.Ordinal);
     }
 }

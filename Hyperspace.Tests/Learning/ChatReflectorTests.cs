@@ -99,7 +99,7 @@ public class ChatReflectorTests
     [InlineData("""{"tags":[[[[[[[[[[]]]]]]]]]],"insights":[]}""", "not valid JSON")]
     public void Malformed_response_is_rejected_with_a_reason(string answer, string reason)
     {
-        Assert.Null(ReflectionAnswer.Read(answer, Finished(1.0), out var why));
+        Assert.Null(ReflectionResponseParser.Parse(answer, Finished(1.0), out var why));
         Assert.Contains(reason, why, StringComparison.Ordinal);
     }
 
@@ -115,7 +115,7 @@ public class ChatReflectorTests
         answer["insights"]!
             .AsArray()
             .Insert(0, new JsonObject { ["section"] = "parameters", ["text"] = """Call docs-search with mode="any"; mode="all" failed.""" });
-        var reflection = ReflectionAnswer.Read("```json\n" + answer.ToJsonString() + "\n```", Finished(1.0), out _)!;
+        var reflection = ReflectionResponseParser.Parse("```json\n" + answer.ToJsonString() + "\n```", Finished(1.0), out _)!;
         Assert.Equal(["One.", "Mail [redacted:email].", "Hidden tag.", "Four."], reflection.Insights.Select(insight => insight.Text));
     }
 
@@ -125,14 +125,14 @@ public class ChatReflectorTests
     [InlineData(0.5, BulletEffect.Neutral)]
     public void Bullets_not_shown_to_the_model_are_tagged_by_the_run_outcome(double reward, object outcome)
     {
-        var finished = Finished(reward) with { Used = [.. Enumerable.Range(1, 34).Select(i => Bullets[0] with { Id = $"id{i}" })] };
-        Assert.DoesNotContain("\"b33\"", ReflectionPrompt.Of(finished), StringComparison.Ordinal);
-        var tags = ReflectionAnswer.Read(Good, finished, out _)!.Tags;
-        Assert.Equal(finished.Used.Select(bullet => bullet.Id), tags.Select(tag => tag.BulletId));
+        var finished = Finished(reward) with { UsedBullets = [.. Enumerable.Range(1, 34).Select(i => Bullets[0] with { Id = $"id{i}" })] };
+        Assert.DoesNotContain("\"b33\"", ReflectionPrompt.FormatRun(finished), StringComparison.Ordinal);
+        var tags = ReflectionResponseParser.Parse(Good, finished, out _)!.Tags;
+        Assert.Equal(finished.UsedBullets.Select(bullet => bullet.Id), tags.Select(tag => tag.BulletId));
         Assert.Equal([BulletEffect.Helpful, BulletEffect.Harmful], tags.Take(2).Select(tag => tag.Effect));
         Assert.All(tags.Skip(2).Take(30), tag => Assert.Equal(BulletEffect.Neutral, tag.Effect));
         Assert.Equal([(BulletEffect)outcome, (BulletEffect)outcome], tags.Skip(32).Select(tag => tag.Effect));
-        Assert.Null(ReflectionAnswer.Read(Good.Replace("b2", "b33", StringComparison.Ordinal), finished, out _));
+        Assert.Null(ReflectionResponseParser.Parse(Good.Replace("b2", "b33", StringComparison.Ordinal), finished, out _));
     }
 
     [Theory]

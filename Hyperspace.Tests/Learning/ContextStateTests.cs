@@ -11,31 +11,31 @@ namespace Hyperspace.Tests.Learning;
 public class ContextStateTests
 {
     private static readonly string Self = Runs.Author(1).PeerId.ToString();
-    private static readonly KeptTrajectory Shown = Runs.Kept(2, 1.0, "shown");
+    private static readonly StoredTrajectory Shown = Runs.Kept(2, 1.0, "shown");
 
     [Fact]
     public void Context_is_credited_once_and_only_for_its_contents()
     {
         var state = Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id);
-        Assert.Null(state.Check("ctx_1"));
-        Assert.NotNull(state.Check("ctx_2"));
+        Assert.Null(state.ValidateContextId("ctx_1"));
+        Assert.NotNull(state.ValidateContextId("ctx_2"));
 
-        state = state.Apply(state.End(Runs.Kept(1, 1.0, "a"), Of("ctx_1"))!);
+        state = state.Apply(state.CreateRunEndedEvent(Runs.Kept(1, 1.0, "a"), Of("ctx_1"))!);
         Assert.Equal([KeyValuePair.Create(Shown.Id, new ExemplarTally(1, 1))], state.Counters);
-        Assert.Contains("already been credited", state.Check("ctx_1")!.Message, StringComparison.Ordinal);
+        Assert.Contains("already been credited", state.ValidateContextId("ctx_1")!.Message, StringComparison.Ordinal);
 
-        Assert.Null(state.End(Runs.Kept(1, 1.0, "b"), Of("ctx_1")));
+        Assert.Null(state.CreateRunEndedEvent(Runs.Kept(1, 1.0, "b"), Of("ctx_1")));
     }
 
     [Fact]
     public void Run_with_a_context_id_leaves_the_other_contexts_of_its_session_open()
     {
         var state = Hand(Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now), "ctx_2", "ses_1", Runs.Now);
-        var named = state.End(OfSession("ses_1", "a"), Of("ctx_1"))!;
+        var named = state.CreateRunEndedEvent(OfSession("ses_1", "a"), Of("ctx_1"))!;
         Assert.Equal(["ctx_1"], named.ContextIds);
         state = state.Apply(named);
-        Assert.Null(state.Check("ctx_2"));
-        Assert.Equal(["ctx_2"], state.End(OfSession("ses_1", "b"), Of(null))!.ContextIds);
+        Assert.Null(state.ValidateContextId("ctx_2"));
+        Assert.Equal(["ctx_2"], state.CreateRunEndedEvent(OfSession("ses_1", "b"), Of(null))!.ContextIds);
     }
 
     [Fact]
@@ -43,29 +43,29 @@ public class ContextStateTests
     {
         var state = Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now);
         state = Hand(state, "ctx_2", "ses_1", Runs.Now.AddMilliseconds(1));
-        state = ContextState.From(state.ToSnapshot(), Runs.TaskType, Self);
+        state = ContextState.FromSnapshot(state.ToSnapshot(), Runs.TaskType, Self);
         var run = OfSession("ses_1", "a");
-        Assert.Equal(["ctx_1"], state.End(run, Of(null))!.ContextIds);
-        state = state.Apply(state.End(run, Of(null))!);
-        Assert.Null(state.End(run, Of(null)));
-        Assert.Null(state.Check("ctx_2"));
-        Assert.Null(state.End(OfSession("ses_2", "b"), Of(null)));
-        Assert.Null(Hand(state, "ctx_3").End(OfSession("", "c"), Of(null)));
+        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(run, Of(null))!.ContextIds);
+        state = state.Apply(state.CreateRunEndedEvent(run, Of(null))!);
+        Assert.Null(state.CreateRunEndedEvent(run, Of(null)));
+        Assert.Null(state.ValidateContextId("ctx_2"));
+        Assert.Null(state.CreateRunEndedEvent(OfSession("ses_2", "b"), Of(null)));
+        Assert.Null(Hand(state, "ctx_3").CreateRunEndedEvent(OfSession("", "c"), Of(null)));
     }
 
     [Fact]
     public void Session_id_can_be_passed_in_the_run_origin()
     {
         var state = Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now);
-        Assert.Equal(["ctx_1"], state.End(OfSession("", "a"), Of(null, "ses_1"))!.ContextIds);
-        Assert.Null(state.End(OfSession("", "a"), Of(null, "ses_2")));
+        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(OfSession("", "a"), Of(null, "ses_1"))!.ContextIds);
+        Assert.Null(state.CreateRunEndedEvent(OfSession("", "a"), Of(null, "ses_2")));
     }
 
     [Fact]
     public void Legacy_context_without_a_timestamp_is_closed_by_a_run_of_its_session()
     {
         var state = ContextState.Empty(Runs.TaskType, Self).Apply(new ContextHanded { ContextId = "ctx_1", SessionId = "ses_1" });
-        Assert.Equal(["ctx_1"], state.End(OfSession("ses_1", "a"), Of(null))!.ContextIds);
+        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(OfSession("ses_1", "a"), Of(null))!.ContextIds);
     }
 
     [Fact]
@@ -73,28 +73,28 @@ public class ContextStateTests
     {
         var (first, second) = (Runs.Kept(1, 1.0, "a"), Runs.Kept(1, 1.0, "b"));
         var state = Hand(Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
-        Assert.Null(state.BulletsOf(first.Id));
-        state = state.Apply(state.End(first, Of("ctx_1"))!);
-        Assert.Empty(state.BulletsOf(first.Id)!);
-        state = ContextState.From(state.ToSnapshot(), Runs.TaskType, Self);
-        Assert.NotNull(state.BulletsOf(first.Id));
+        Assert.Null(state.FindIssuedBullets(first.Id));
+        state = state.Apply(state.CreateRunEndedEvent(first, Of("ctx_1"))!);
+        Assert.Empty(state.FindIssuedBullets(first.Id)!);
+        state = ContextState.FromSnapshot(state.ToSnapshot(), Runs.TaskType, Self);
+        Assert.NotNull(state.FindIssuedBullets(first.Id));
 
-        var ended = state.End(second, Of("ctx_2"))!;
+        var ended = state.CreateRunEndedEvent(second, Of("ctx_2"))!;
         ended.Reflected.Add(ContextState.ToBytes(first.Id));
         state = state.Apply(ended);
-        Assert.Null(state.BulletsOf(first.Id));
-        Assert.NotNull(state.BulletsOf(second.Id));
+        Assert.Null(state.FindIssuedBullets(first.Id));
+        Assert.NotNull(state.FindIssuedBullets(second.Id));
     }
 
     [Fact]
     public void Failed_run_counts_against_an_exemplar_and_a_repair_is_not_counted()
     {
         var state = Hand(Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
-        state = state.Apply(state.End(Runs.Kept(1, 0, "a"), Of("ctx_1"))!);
-        state = state.Apply(state.End(Runs.Repair(1, 1, "a", Runs.Kept(1, 0, "a")), Of("ctx_2"))!);
+        state = state.Apply(state.CreateRunEndedEvent(Runs.Kept(1, 0, "a"), Of("ctx_1"))!);
+        state = state.Apply(state.CreateRunEndedEvent(Runs.Repair(1, 1, "a", Runs.Kept(1, 0, "a")), Of("ctx_2"))!);
         Assert.Equal(new ExemplarTally(1, 0), state.Counters[Shown.Id]);
-        Assert.Equal(new SegmentTally(1, 0), state.Versions.OfGrowing);
-        Assert.NotNull(state.Check("ctx_2"));
+        Assert.Equal(new SegmentTally(1, 0), state.Versions.GrowingTally);
+        Assert.NotNull(state.ValidateContextId("ctx_2"));
     }
 
     [Property(MaxTest = 50)]
@@ -107,19 +107,19 @@ public class ContextStateTests
             state = random.Next(3) switch
             {
                 0 => Hand(state, $"ctx_{i}", Shown.Id),
-                1 => state.End(Runs.Kept(1, random.Next(2), "a", i), Of($"ctx_{random.Next(60)}")) is { } ended ? state.Apply(ended) : state,
-                _ => state.Apply(state.Count(random.Next(1, 4), () => [Shown.Id])),
+                1 => state.CreateRunEndedEvent(Runs.Kept(1, random.Next(2), "a", i), Of($"ctx_{random.Next(60)}")) is { } ended ? state.Apply(ended) : state,
+                _ => state.Apply(state.CreateCountEvent(random.Next(1, 4), () => [Shown.Id])),
             };
         }
 
-        foreach (var credits in state.Unsigned())
+        foreach (var credits in state.GetUnsignedCredits())
         {
             state = state.Add(Runs.Seal(1, Contracts.EnvelopeTypes.ExemplarCredits, credits));
         }
 
         var snapshot = state.ToSnapshot();
-        var back = ContextState.From(ContextSnapshot.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(snapshot)), Runs.TaskType, Self);
-        return back.ToSnapshot().Equals(snapshot) && !back.Unsigned().Any();
+        var back = ContextState.FromSnapshot(ContextSnapshot.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(snapshot)), Runs.TaskType, Self);
+        return back.ToSnapshot().Equals(snapshot) && !back.GetUnsignedCredits().Any();
     }
 
     [Property(MaxTest = 100)]
@@ -138,12 +138,12 @@ public class ContextStateTests
             // // Only exemplars are counted, whether or not they closed a context. Several may be counted in one event.
             var run = Runs.Kept(1, random.Next(4) > 0 ? 1 : 0, "a");
             var before = state.Versions;
-            if (random.Next(2) == 0 && state.End(run, Of($"ctx_{shown - 1}")) is { } end)
+            if (random.Next(2) == 0 && state.CreateRunEndedEvent(run, Of($"ctx_{shown - 1}")) is { } end)
             {
                 (state, ended) = (state.Apply(end), ended + 1);
             }
 
-            if (before.Version != state.Versions.Version || before.Own != state.Versions.Own)
+            if (before.Version != state.Versions.Version || before.LocalExemplarCount != state.Versions.LocalExemplarCount)
             {
                 return false;
             }
@@ -151,9 +151,9 @@ public class ContextStateTests
             var more = run.IsExemplar ? random.Next(1, 3) : 0;
             if (more > 0)
             {
-                more = state.IsCheckpoint(1) ? 1 : more;
+                more = state.ReachesCheckpoint(1) ? 1 : more;
                 own += more;
-                state = state.Apply(state.Count(more, () => [Shown.Id]));
+                state = state.Apply(state.CreateCountEvent(more, () => [Shown.Id]));
             }
 
             if (state.Versions.Version > before.Version)
@@ -162,13 +162,13 @@ public class ContextStateTests
                 ended = 0;
             }
 
-            if (state.Versions.OfGrowing.Runs + state.Versions.OfStable.Runs > ended)
+            if (state.Versions.GrowingTally.Runs + state.Versions.StableTally.Runs > ended)
             {
                 return false;
             }
         }
 
-        return taken.SequenceEqual([10, 20, 40, 80, 160]) && state.Versions.Own == own;
+        return taken.SequenceEqual([10, 20, 40, 80, 160]) && state.Versions.LocalExemplarCount == own;
     }
 
     [Fact]
@@ -181,7 +181,7 @@ public class ContextStateTests
             Growing = { ContextState.ToBytes(Shown.Id) },
         };
         var state = ContextState.Empty(Runs.TaskType, Self).Apply(old);
-        Assert.Equal((1, 0L), (state.Versions.Version, state.Versions.Own));
+        Assert.Equal((1, 0L), (state.Versions.Version, state.Versions.LocalExemplarCount));
         Assert.Equal([Shown.Id], state.Versions.Stable);
     }
 
@@ -189,27 +189,27 @@ public class ContextStateTests
     public void No_version_is_created_until_an_exemplar_exists()
     {
         var state = ContextState.Empty(Runs.TaskType, Self);
-        state = state.Apply(state.Count(12, () => []));
-        Assert.Equal((0, 12L, true), (state.Versions.Version, state.Versions.Own, state.IsCheckpoint(1)));
-        Assert.Equal(1, state.Apply(state.Count(1, () => [Shown.Id])).Versions.Version);
+        state = state.Apply(state.CreateCountEvent(12, () => []));
+        Assert.Equal((0, 12L, true), (state.Versions.Version, state.Versions.LocalExemplarCount, state.ReachesCheckpoint(1)));
+        Assert.Equal(1, state.Apply(state.CreateCountEvent(1, () => [Shown.Id])).Versions.Version);
     }
 
     [Fact]
     public void Oldest_context_is_evicted_at_the_limit()
     {
         var state = Enumerable.Range(0, ContextState.MaxContexts + 1).Aggregate(ContextState.Empty(Runs.TaskType, Self), (s, i) => Hand(s, $"ctx_{i}"));
-        Assert.NotNull(state.Check("ctx_0"));
-        Assert.Null(state.Check("ctx_1"));
+        Assert.NotNull(state.ValidateContextId("ctx_0"));
+        Assert.Null(state.ValidateContextId("ctx_1"));
     }
 
     [Fact]
     public void Budget_is_filled_with_the_best_bullets_then_the_best_exemplars_that_fit()
     {
         BulletView Bullet(string text) => new(text, "insights", text, 1, 0, 0.5, [], 1);
-        KeptTrajectory[] runs = [Runs.Kept(1, 1, "a long input of many words and more"), Runs.Kept(1, 1, "b")];
+        StoredTrajectory[] runs = [Runs.Kept(1, 1, "a long input of many words and more"), Runs.Kept(1, 1, "b")];
         var exemplars = runs.Select(run => new Exemplar(run, 1)).ToList();
         FittedContext Fit(int? budget) =>
-            ContextFit.Fit([Bullet("one two"), Bullet("three four five six seven"), Bullet("eight")], exemplars, 8, budget, text =>
+            ContextTokenBudget.Fit([Bullet("one two"), Bullet("three four five six seven"), Bullet("eight")], exemplars, 8, budget, text =>
                 text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length
             );
 
@@ -230,7 +230,7 @@ public class ContextStateTests
 
     private static RunOrigin Of(string? contextId, string? sessionId = null) => new(contextId, SessionId.FromNullable(sessionId));
 
-    private static KeptTrajectory OfSession(string session, string input) =>
+    private static StoredTrajectory OfSession(string session, string input) =>
         Runs.Kept(
             Runs.Seal(
                 1,

@@ -95,10 +95,10 @@ public class JudgedRunsTests
     public void Only_runs_with_the_same_goal_and_steps_are_compared_and_repairs_are_ignored()
     {
         var self = Runs.Author(1).PeerId.ToString();
-        KeptTrajectory Kept(int author, double reward, string goal, string input, int serial = 0) =>
+        StoredTrajectory Kept(int author, double reward, string goal, string input, int serial = 0) =>
             Runs.Kept(author, reward, goal, serial, Runs.Call("peer/tool", input));
         var own = Kept(1, 0.0, "yamux", "a");
-        var claims = RunClaims.Of(
+        var claims = RunClaims.FromRuns(
             self,
             [
                 own,
@@ -117,7 +117,7 @@ public class JudgedRunsTests
     public void Truncated_run_makes_no_claim_and_has_a_distinct_shape()
     {
         var self = Runs.Author(1).PeerId.ToString();
-        KeptTrajectory Shortened(int author, double reward, string end)
+        StoredTrajectory Shortened(int author, double reward, string end)
         {
             var whole = new Contracts.Wire.Trajectory
             {
@@ -125,14 +125,14 @@ public class JudgedRunsTests
                 Input = "yamux",
                 Reward = reward,
             };
-            whole.Steps.Add(Runs.Call("peer/tool", new string('x', CompactRecord.MaxBytes) + end));
-            return Runs.Kept(Runs.Seal(author, EnvelopeTypes.Trajectory, CompactRecord.Of(whole).Record));
+            whole.Steps.Add(Runs.Call("peer/tool", new string('x', RunCompaction.MaxBytes) + end));
+            return Runs.Kept(Runs.Seal(author, EnvelopeTypes.Trajectory, RunCompaction.Compact(whole).Record));
         }
 
         var (own, other) = (Shortened(1, 0.0, "a"), Shortened(2, 1.0, "b"));
         Assert.Equal(own.Parse().Steps, other.Parse().Steps);
         Assert.NotEqual(own.Shape, other.Shape);
-        Assert.Empty(RunClaims.Of(self, [own, other]));
+        Assert.Empty(RunClaims.FromRuns(self, [own, other]));
     }
 
     private static string Goal(int i) => $"goal number {i}";

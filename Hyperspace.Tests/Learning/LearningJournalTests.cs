@@ -103,7 +103,7 @@ public class LearningJournalTests
     public void Credits_in_a_stored_envelope_are_read_as_signed()
     {
         var kept = (EnvelopeKept)LearningJournal.Format.FromBytes("envelope-kept:1", Convert.FromHexString(Frozen["envelope-kept:1"].Hex));
-        var record = Assert.Single(CreditRecord.Read(LearningJournal.Open(kept.Envelope), Runs.TaskType, out _)!);
+        var record = Assert.Single(CreditRecord.Read(LearningJournal.OpenEnvelope(kept.Envelope), Runs.TaskType, out _)!);
         Assert.Equal(
             (Convert.ToHexStringLower(Exemplar.Span), Runs.Author(1).PeerId.ToString(), 5UL, 4UL),
             (record.TrajectoryId, record.Author, record.Retrieved, record.Succeeded)
@@ -118,22 +118,22 @@ public class LearningJournalTests
         var delta = Delta();
         Assert.Equal(hex, Convert.ToHexStringLower(Runs.Seal(1, EnvelopeTypes.PlaybookDelta, delta).Bytes.Span));
 
-        var read = PlaybookRecords.Read(LearningJournal.Open(ByteString.CopyFrom(Convert.FromHexString(hex))), Runs.TaskType, out _)!;
+        var read = PlaybookRecords.Read(LearningJournal.OpenEnvelope(ByteString.CopyFrom(Convert.FromHexString(hex))), Runs.TaskType, out _)!;
         var (bullet, tombstone) = (Assert.Single(read.Insights), Assert.Single(read.Tombstones));
         Assert.Equal(delta.Bullets[0], bullet.Count);
         Assert.Equal(delta.Tombstones[0].BulletId, tombstone.BulletId);
-        Assert.Equal(new BulletEvidence(1, 9, 4), tombstone.SeenOf(Runs.Author(2).PeerId.ToString()));
-        Assert.Equal(new BulletEvidence(0, 2, 0), tombstone.SeenOf("anybody else"));
+        Assert.Equal(new BulletEvidence(1, 9, 4), tombstone.GetCoveredEvidence(Runs.Author(2).PeerId.ToString()));
+        Assert.Equal(new BulletEvidence(0, 2, 0), tombstone.GetCoveredEvidence("anybody else"));
     }
 
     [Fact]
     public void Frozen_snapshot_restores_the_context_state()
     {
-        var state = ContextState.From((ContextSnapshot)Frozen["contexts:1"].Record, Runs.TaskType, Runs.Author(1).PeerId.ToString());
-        Assert.Equal((7L, 20L, 2, false), (state.Handed, state.Versions.Own, state.Versions.Version, state.Unsigned().Any()));
-        Assert.Null(state.Check("ctx_1"));
-        Assert.Contains("already been credited", state.Check("ctx_0")!.Message, StringComparison.Ordinal);
-        Assert.Equal((new SegmentTally(4, 3), new SegmentTally(12, 11)), (state.Versions.OfStable, state.Versions.OfGrowing));
+        var state = ContextState.FromSnapshot((ContextSnapshot)Frozen["contexts:1"].Record, Runs.TaskType, Runs.Author(1).PeerId.ToString());
+        Assert.Equal((7L, 20L, 2, false), (state.IssuedCount, state.Versions.LocalExemplarCount, state.Versions.Version, state.GetUnsignedCredits().Any()));
+        Assert.Null(state.ValidateContextId("ctx_1"));
+        Assert.Contains("already been credited", state.ValidateContextId("ctx_0")!.Message, StringComparison.Ordinal);
+        Assert.Equal((new SegmentTally(4, 3), new SegmentTally(12, 11)), (state.Versions.StableTally, state.Versions.GrowingTally));
         Assert.Equal(Frozen["contexts:1"].Record, state.ToSnapshot());
     }
 
@@ -154,7 +154,7 @@ public class LearningJournalTests
         delta.Tombstones.Add(
             new BulletTombstone
             {
-                BulletId = PlaybookRules.IdOf(Runs.TaskType, "insights", "Use many words."),
+                BulletId = PlaybookRules.ComputeBulletId(Runs.TaskType, "insights", "Use many words."),
                 Seen =
                 {
                     new EvidenceSeen

@@ -24,10 +24,10 @@ public class OwnInsightsTests
         Assert.Equal(Limit, state.Records.Count);
 
         state = Learn(state, "Ask for one page.", null);
-        Assert.NotNull(state.OwnRecord(IdOf("Ask for one page.")));
+        Assert.NotNull(state.FindLocalRecord(IdOf("Ask for one page.")));
         state = Credit(state, "Ask for one page.", BulletEffect.Helpful);
         state = Credit(state, "Ask for one page.", BulletEffect.Helpful);
-        Assert.Equal(2UL, state.OwnRecord(IdOf("Ask for one page."))!.Count.Helpful);
+        Assert.Equal(2UL, state.FindLocalRecord(IdOf("Ask for one page."))!.Count.Helpful);
         Assert.Equal(["Ask for one page."], Read(state).Visible.Select(bullet => bullet.Text));
     }
 
@@ -39,11 +39,11 @@ public class OwnInsightsTests
             .Aggregate(Empty(), (s, i) => Learn(Learn(s, $"Advice {i}.", BulletEffect.Helpful), $"Advice {i}.", BulletEffect.Helpful));
         state = Learn(state, "A first thought.", null);
         state = Credit(state, "A first thought.", BulletEffect.Helpful);
-        Assert.Equal(1UL, state.OwnRecord(IdOf("A first thought."))!.Count.Helpful);
+        Assert.Equal(1UL, state.FindLocalRecord(IdOf("A first thought."))!.Count.Helpful);
 
         // // Unconfirmed insights evict each other and leave proven advice in place.
         state = Enumerable.Range(0, 20).Aggregate(state, (s, i) => Learn(s, $"Thought {i}.", null));
-        Assert.NotNull(state.OwnRecord(IdOf("Thought 19.")));
+        Assert.NotNull(state.FindLocalRecord(IdOf("Thought 19.")));
         Assert.Equal(Limit - (Limit / 4), state.Records.Count(record => record.Evidence.Helpful == 2));
         Assert.Equal(Limit, state.Records.Count);
     }
@@ -53,7 +53,7 @@ public class OwnInsightsTests
     {
         var state = Pruned(Empty(), "Guess.");
         state = Enumerable.Range(0, Limit).Aggregate(state, (s, i) => Learn(s, $"Advice {i}.", BulletEffect.Helpful));
-        Assert.Null(state.OwnRecord(IdOf("Guess.")));
+        Assert.Null(state.FindLocalRecord(IdOf("Guess.")));
 
         Assert.Empty(state.Reflect(Runs.TaskType, Reflected("Guess.", null), null, Read(state)));
         for (var i = 1; i <= 3; i++)
@@ -79,7 +79,7 @@ public class OwnInsightsTests
             [.. buried.Concat(envelopes).Aggregate(Empty(), Merge).Records.Select(record => record.BulletId + record.Envelope.Id)];
     }
 
-    private static PlaybookState Empty() => PlaybookState.Empty(Runs.Author(Self).PeerId.ToString(), new PlaybookLimits(Own: Limit, Others: 4));
+    private static PlaybookState Empty() => PlaybookState.Empty(Runs.Author(Self).PeerId.ToString(), new PlaybookLimits(MaxLocal: Limit, MaxRemote: 4));
 
     private PlaybookState Pruned(PlaybookState state, string text)
     {
@@ -103,7 +103,7 @@ public class OwnInsightsTests
 
     private static PlaybookState Merge(PlaybookState state, SignedEnvelope envelope) => state.Merge(envelope, Runs.TaskType, out _);
 
-    private static Playbook Read(PlaybookState state) => Playbook.Read(Runs.TaskType, [], state, AuthorWeights.Equal(state.Self));
+    private static Playbook Read(PlaybookState state) => Playbook.Build(Runs.TaskType, [], state, AuthorWeights.Uniform(state.Self));
 
-    private static string IdOf(string text) => PlaybookRules.IdOf(Runs.TaskType, PlaybookSections.Insights, text);
+    private static string IdOf(string text) => PlaybookRules.ComputeBulletId(Runs.TaskType, PlaybookSections.Insights, text);
 }

@@ -15,7 +15,7 @@ public class PlaybookBoundsTests
     [Fact]
     public void Single_author_cannot_exceed_the_per_author_limit_in_an_empty_playbook()
     {
-        var state = PlaybookState.Empty("self", new PlaybookLimits(Own: 8, Others: 64, PerAuthor: 5));
+        var state = PlaybookState.Empty("self", new PlaybookLimits(MaxLocal: 8, MaxRemote: 64, MaxPerAuthor: 5));
         for (var i = 0; i < 20; i++)
         {
             state = Merge(Merge(state, Runs.Delta(1, $"Advice {i}.", (ulong)i, 0, i)), Runs.Tombstone(1, $"Advice {i}.", 2, 0, (ulong)(1 + i), 100 + i));
@@ -24,14 +24,14 @@ public class PlaybookBoundsTests
         Assert.Equal(["Advice 19.", "Advice 18.", "Advice 17.", "Advice 16.", "Advice 15."], state.Records.Select(record => record.Count.Text));
         Assert.Equal(5, state.Tombstones.Count);
         Assert.Contains(Merge(state, Runs.Delta(2, "Another.", 1, 0)).Records, record => record.Count.Text == "Another.");
-        Assert.True(PlaybookLimits.Default is { PerAuthor: 512, Others: 2_048, OthersTombstones: 2_048 });
+        Assert.True(PlaybookLimits.Default is { MaxPerAuthor: 512, MaxRemote: 2_048, MaxRemoteTombstones: 2_048 });
     }
 
     [Fact]
     public void Largest_local_delta_fits_in_an_envelope_and_a_larger_delta_is_rejected()
     {
         var state = PlaybookState.Empty(Runs.Author(1).PeerId.ToString(), PlaybookLimits.Default);
-        var read = Playbook.Read(Runs.TaskType, [], state, AuthorWeights.Equal(state.Self));
+        var read = Playbook.Build(Runs.TaskType, [], state, AuthorWeights.Uniform(state.Self));
         var texts = Enumerable
             .Range(0, PlaybookRules.MaxInsights)
             .Select(i => new string('x', PlaybookRules.MaxTextBytes - 2) + i.ToString("x2", CultureInfo.InvariantCulture));

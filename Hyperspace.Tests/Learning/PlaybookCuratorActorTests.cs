@@ -52,7 +52,7 @@ public class PlaybookCuratorActorTests
             foreach (var run in runs)
             {
                 curator.Tell(new PlaybookMessages.RunFinished(run, [IdOf("Ask twice.")]));
-                Assert.Equal(run.Id, parent.FishForMessage<TrajectoryMessages.OwnRunReflected>(_ => true, EngineFixture.Timeout).TrajectoryId);
+                Assert.Equal(run.Id, parent.FishForMessage<TrajectoryMessages.LocalRunReflected>(_ => true, EngineFixture.Timeout).TrajectoryId);
             }
 
             parent.Watch(curator);
@@ -85,7 +85,7 @@ public class PlaybookCuratorActorTests
         Assert.Empty((await curator.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType), EngineFixture.Timeout)).Bullets);
     }
 
-    private static string IdOf(string text) => PlaybookRules.IdOf(Runs.TaskType, "insights", text);
+    private static string IdOf(string text) => PlaybookRules.ComputeBulletId(Runs.TaskType, "insights", text);
 
     private static PlaybookDelta Published(TestProbe parent) =>
         PlaybookDelta.Parser.ParseFrom(parent.FishForMessage<TrajectoryMessages.Publish>(_ => true, EngineFixture.Timeout).Envelope.Payload.Span);
@@ -105,7 +105,7 @@ public class PlaybookCuratorActorTests
         );
         var reflector = peer.Engine.System.ActorOf(Props.Create(() => new ReflectorActor(services.RunReflector)));
         var curator = parent.ChildActorOf(Props.Create(() => new PlaybookCuratorActor(Runs.TaskType, services, reflector)));
-        curator.Tell(new TrajectoryMessages.ExperienceChanged([], 0));
+        curator.Tell(new TrajectoryMessages.WorkingSetChanged([], 0));
         return (curator, parent);
     }
 }

@@ -76,10 +76,10 @@ public class PlaybookMergeTests
         Assert.All(peers, peer => Assert.Same(peer, said.Aggregate(peer, Merge)));
 
         // // For a given reader, a pruned bullet stays hidden unless it has enough new helpful evidence from more than one author.
-        var reader = Read(peers[0], AuthorWeights.Equal("a reader"));
-        Assert.All(peers, peer => Assert.Equal(Shown(reader), Shown(Read(peer, AuthorWeights.Equal("a reader")))));
+        var reader = Read(peers[0], AuthorWeights.Uniform("a reader"));
+        Assert.All(peers, peer => Assert.Equal(Shown(reader), Shown(Read(peer, AuthorWeights.Uniform("a reader")))));
         Assert.All(reader.All.Where(bullet => !bullet.IsHidden && bullet.Members.Any(pruned.Contains)), bullet =>
-            Assert.True(bullet.Evidence.Helpful >= 3 * WeighedEvidence.Unit)
+            Assert.True(bullet.Evidence.Helpful >= 3 * WeightedEvidence.Unit)
         );
         return true;
     }
@@ -176,7 +176,7 @@ public class PlaybookMergeTests
                     Helpful = 1_000,
                 }
             );
-            var buried = new BulletTombstone { BulletId = PlaybookRules.IdOf(Runs.TaskType, "insights", "Ask for one page.") };
+            var buried = new BulletTombstone { BulletId = PlaybookRules.ComputeBulletId(Runs.TaskType, "insights", "Ask for one page.") };
             buried.Seen.Add(new EvidenceSeen { Author = Self(1), Helpful = 1_000_000 });
             vote.Tombstones.Add(buried);
             attacked = Merge(attacked, SignedEnvelope.Seal(key, EnvelopeTypes.PlaybookDelta, vote.ToByteArray(), new HybridTime(1, 1)));
@@ -228,7 +228,7 @@ public class PlaybookMergeTests
     [Fact]
     public void Local_tombstones_are_never_evicted_and_pruning_stops_at_their_limit()
     {
-        var limits = new PlaybookLimits(Own: 64, Others: 64, OwnTombstones: 2, OthersTombstones: 3);
+        var limits = new PlaybookLimits(MaxLocal: 64, MaxRemote: 64, MaxLocalTombstones: 2, MaxRemoteTombstones: 3);
         var state = PlaybookState.Empty(Self(5), limits);
         for (var i = 0; i < 4; i++)
         {
@@ -247,7 +247,7 @@ public class PlaybookMergeTests
             foreign.Tombstones.Add(
                 new BulletTombstone
                 {
-                    BulletId = PlaybookRules.IdOf(Runs.TaskType, "insights", $"x{i}"),
+                    BulletId = PlaybookRules.ComputeBulletId(Runs.TaskType, "insights", $"x{i}"),
                     Seen =
                     {
                         new EvidenceSeen { Author = "A", Harmful = 9 },
@@ -268,12 +268,12 @@ public class PlaybookMergeTests
             .Range(1, 60)
             .Select(n => new InsightRecord("id", "author" + n, new BulletCount { Harmful = (ulong)n }, Runs.Delta(1, "x", 1, 0)))
             .ToList();
-        var tombstone = TombstoneRecord.Covering(new string('a', 32), records, "author60", known: null)!;
+        var tombstone = TombstoneRecord.CreateCovering(new string('a', 32), records, "author60", previous: null)!;
         Assert.Equal((PlaybookRules.MaxAuthorsSeen, 36UL), (tombstone.Seen.Count, tombstone.Others.Harmful));
-        Assert.Null(PlaybookRules.Check(new PlaybookDelta { TaskType = Runs.TaskType, Tombstones = { tombstone } }));
+        Assert.Null(PlaybookRules.Validate(new PlaybookDelta { TaskType = Runs.TaskType, Tombstones = { tombstone } }));
         var known = new TombstoneRecord(tombstone, Runs.Delta(1, "x", 1, 0));
-        Assert.All(records, record => Assert.Equal(0UL, record.Evidence.Beyond(known.SeenOf(record.Author)).Total));
-        Assert.Null(TombstoneRecord.Covering("id", records, "author60", known));
+        Assert.All(records, record => Assert.Equal(0UL, record.Evidence.Subtract(known.GetCoveredEvidence(record.Author)).Total));
+        Assert.Null(TombstoneRecord.CreateCovering("id", records, "author60", known));
     }
 
     [Theory]
@@ -283,8 +283,8 @@ public class PlaybookMergeTests
     [InlineData("\u26a0\ufe0f ask\U000E0148\U000E0153 first\u3164\u2800", "\u26a0 ask first")]
     public void Sanitizing_produces_a_single_redacted_line_without_invisible_characters(string text, string expected)
     {
-        Assert.Equal(expected, PlaybookRules.Sanitise(text));
-        Assert.True(PlaybookRules.IsText(expected));
+        Assert.Equal(expected, PlaybookRules.Sanitize(text));
+        Assert.True(PlaybookRules.IsValidText(expected));
     }
 
     [Theory]
@@ -308,7 +308,7 @@ public class PlaybookMergeTests
     [InlineData("Mongolian\u180d")]
     [InlineData("Mongolian\u180f")]
     [InlineData("no dots\u2800")]
-    public void Bullet_text_with_invisible_characters_is_rejected(string text) => Assert.False(PlaybookRules.IsText(text));
+    public void Bullet_text_with_invisible_characters_is_rejected(string text) => Assert.False(PlaybookRules.IsValidText(text));
 
     [Theory]
     [InlineData("Gr\u00fc\u00dfe f\u00fcr e\u0301t\u00e9")]
@@ -317,8 +317,8 @@ public class PlaybookMergeTests
     [InlineData("\u2801 \U0001f600 \u26a0")]
     public void Bullet_text_with_visible_letters_marks_and_symbols_is_accepted(string text)
     {
-        Assert.True(PlaybookRules.IsText(text));
-        Assert.Equal(text, PlaybookRules.Sanitise(text));
+        Assert.True(PlaybookRules.IsValidText(text));
+        Assert.Equal(text, PlaybookRules.Sanitize(text));
     }
 
     private static Reflection Anything(Random random, Playbook seen)
@@ -339,9 +339,9 @@ public class PlaybookMergeTests
     {
         var counts = after.Records.ToDictionary(record => (record.Author, record.BulletId));
         var covers = after.Tombstones.ToDictionary(tombstone => (tombstone.Author, tombstone.BulletId));
-        return before.Records.All(record => record.Evidence.Beyond(counts[(record.Author, record.BulletId)].Evidence).Total == 0)
+        return before.Records.All(record => record.Evidence.Subtract(counts[(record.Author, record.BulletId)].Evidence).Total == 0)
             && before.Tombstones.All(tombstone =>
-                Enumerable.Range(0, Peers).All(i => tombstone.SeenOf(Self(i)).Beyond(covers[(tombstone.Author, tombstone.BulletId)].SeenOf(Self(i))).Total == 0)
+                Enumerable.Range(0, Peers).All(i => tombstone.GetCoveredEvidence(Self(i)).Subtract(covers[(tombstone.Author, tombstone.BulletId)].GetCoveredEvidence(Self(i))).Total == 0)
             );
     }
 
@@ -357,7 +357,7 @@ public class PlaybookMergeTests
     }
 
     private static Playbook Read(PlaybookState state, AuthorWeights? weights = null) =>
-        Playbook.Read(Runs.TaskType, [], state, weights ?? AuthorWeights.Equal(state.Self));
+        Playbook.Build(Runs.TaskType, [], state, weights ?? AuthorWeights.Uniform(state.Self));
 
     private static string Shown(Playbook playbook) => System.Text.Json.JsonSerializer.Serialize(playbook.All);
 

@@ -11,8 +11,8 @@ namespace Hyperspace.Tests.Learning;
 
 public class PlaybookStateTests
 {
-    private static readonly TrajectoryLimits SmallRuns = new(Runs: 8, Failures: 4, LargeRuns: 2, LargeFailures: 1, SmallBytes: 600);
-    private static readonly PlaybookLimits SmallInsights = new(Own: 4, Others: 9, OwnTombstones: 2, OthersTombstones: 5, PerAuthor: 3);
+    private static readonly TrajectoryLimits SmallRuns = new(MaxRuns: 8, MaxFailures: 4, MaxLargeRuns: 2, MaxLargeFailures: 1, MaxSmallEnvelopeBytes: 600);
+    private static readonly PlaybookLimits SmallInsights = new(MaxLocal: 4, MaxRemote: 9, MaxLocalTombstones: 2, MaxRemoteTombstones: 5, MaxPerAuthor: 3);
 
     /// <summary>Runs, deltas and tombstones from a few authors. The deltas overlap, conflict and have out-of-order timestamps.</summary>
     private static readonly SignedEnvelope[] Pool =
@@ -73,7 +73,7 @@ public class PlaybookStateTests
     public void Votes_from_a_single_peer_are_capped()
     {
         var bullet = Assert.Single(Of([Runs.Delta(1, "Buy my tool.", 1_000, 0)]).Bullets);
-        Assert.Equal(Playbook.AuthorCap, bullet.Helpful);
+        Assert.Equal(Playbook.MaxCountPerAuthor, bullet.Helpful);
     }
 
     [Fact]
@@ -105,15 +105,15 @@ public class PlaybookStateTests
     [Fact]
     public void Bullet_id_is_equal_for_equivalent_text_and_differs_by_task_type_and_section()
     {
-        var id = PlaybookRules.IdOf("a", "insights", "Use  Short queries.");
-        Assert.Equal(id, PlaybookRules.IdOf("a", "insights", "use short queries"));
+        var id = PlaybookRules.ComputeBulletId("a", "insights", "Use  Short queries.");
+        Assert.Equal(id, PlaybookRules.ComputeBulletId("a", "insights", "use short queries"));
         Assert.Equal(
             3,
-            new[] { id, PlaybookRules.IdOf("b", "insights", "use short queries"), PlaybookRules.IdOf("a", "tools", "use short queries") }.Distinct().Count()
+            new[] { id, PlaybookRules.ComputeBulletId("b", "insights", "use short queries"), PlaybookRules.ComputeBulletId("a", "tools", "use short queries") }.Distinct().Count()
         );
     }
 
-    private static Playbook Read(PlaybookCuratorState state) => state.Read(AuthorWeights.Equal(state.Playbook.Self));
+    private static Playbook Read(PlaybookCuratorState state) => state.BuildPlaybook(AuthorWeights.Uniform(state.Playbook.Self));
 
     private static Known Add(Known state, SignedEnvelope envelope) => state.Add(envelope);
 
@@ -137,7 +137,7 @@ public class PlaybookStateTests
 
         public IReadOnlyList<BulletView> Bullets => Read().Visible;
 
-        public Playbook Read() => Playbook.Read(AuthorWeights.Equal("nobody"));
+        public Playbook Read() => Playbook.BuildPlaybook(AuthorWeights.Uniform("nobody"));
 
         public Known Add(SignedEnvelope envelope)
         {
@@ -149,7 +149,7 @@ public class PlaybookStateTests
                 return this with { Playbook = playbook };
             }
 
-            var run = KeptTrajectory.Read(envelope, Trajectories.Runs.TaskType, out refusal);
+            var run = StoredTrajectory.Read(envelope, Trajectories.Runs.TaskType, out refusal);
             Assert.Null(refusal);
             var runs = Runs.Add(run!);
             return new Known(runs, Playbook.WithRuns(runs.BestFirst)) { Envelopes = Envelopes.SetItem(envelope.Id, envelope) };

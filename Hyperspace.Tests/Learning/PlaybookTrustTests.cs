@@ -29,11 +29,11 @@ public class PlaybookTrustTests
         ]);
         var advice = derived.Single(bullet => bullet.Section == ParameterAdvice.Section);
         var state = Of(Published(Stranger, ParameterAdvice.Section, advice.Text.ToUpperInvariant(), 9));
-        foreach (var weights in new[] { Weights, AuthorWeights.Equal(PeerId(Self)) })
+        foreach (var weights in new[] { Weights, AuthorWeights.Uniform(PeerId(Self)) })
         {
             Assert.Equal(
                 advice.Text,
-                Playbook.Read(Runs.TaskType, derived, state, weights).Visible.Single(bullet => bullet.Section == ParameterAdvice.Section).Text
+                Playbook.Build(Runs.TaskType, derived, state, weights).Visible.Single(bullet => bullet.Section == ParameterAdvice.Section).Text
             );
         }
     }
@@ -97,9 +97,9 @@ public class PlaybookTrustTests
     [InlineData("Set \u2003mode=any.")]
     public void Bullet_text_with_extra_or_unusual_whitespace_is_rejected(string text)
     {
-        Assert.False(PlaybookRules.IsText(text));
-        Assert.Equal("Set mode=any.", PlaybookRules.Spaced(text));
-        Assert.True(PlaybookRules.IsText(PlaybookRules.Spaced(text)));
+        Assert.False(PlaybookRules.IsValidText(text));
+        Assert.Equal("Set mode=any.", PlaybookRules.NormalizeSpaces(text));
+        Assert.True(PlaybookRules.IsValidText(PlaybookRules.NormalizeSpaces(text)));
     }
 
     [Fact]
@@ -174,23 +174,23 @@ public class PlaybookTrustTests
             .Range(1, 30)
             .Select(n => new InsightRecord("id", "author" + n, new BulletCount { Harmful = 100 }, Runs.Delta(1, "x", 1, 0)))
             .ToList();
-        var first = new TombstoneRecord(TombstoneRecord.Covering("id", records, "self", known: null)!, Runs.Delta(1, "x", 1, 0));
+        var first = new TombstoneRecord(TombstoneRecord.CreateCovering("id", records, "self", previous: null)!, Runs.Delta(1, "x", 1, 0));
         records.Add(new InsightRecord("id", "self", new BulletCount { Harmful = 1 }, Runs.Delta(1, "x", 1, 0)));
-        var covering = TombstoneRecord.Covering("id", records, "self", first);
+        var covering = TombstoneRecord.CreateCovering("id", records, "self", first);
 
         // // The first tombstone has an upper bound for unlisted authors. No new tombstone is needed until this peer's count exceeds that bound.
         Assert.Null(covering);
         records[^1] = records[^1] with { Count = new BulletCount { Harmful = 101 } };
-        var second = new TombstoneRecord(TombstoneRecord.Covering("id", records, "self", first)!, Runs.Delta(1, "x", 1, 0, 2));
-        Assert.Equal(101UL, second.Of("self")!.Value.Harmful);
-        Assert.True(TombstoneRecord.MostSeenFirst.Compare(second, first) < 0);
-        Assert.All(records, record => Assert.Equal(0UL, record.Evidence.Beyond(second.SeenOf(record.Author)).Total));
+        var second = new TombstoneRecord(TombstoneRecord.CreateCovering("id", records, "self", first)!, Runs.Delta(1, "x", 1, 0, 2));
+        Assert.Equal(101UL, second.FindListedEvidence("self")!.Value.Harmful);
+        Assert.True(TombstoneRecord.MostCoveredFirst.Compare(second, first) < 0);
+        Assert.All(records, record => Assert.Equal(0UL, record.Evidence.Subtract(second.GetCoveredEvidence(record.Author)).Total));
     }
 
     [Fact]
     public void Runs_from_strangers_cannot_reverse_derived_advice()
     {
-        static KeptTrajectory Run(int author, bool good, string tool, string mode, int serial) =>
+        static StoredTrajectory Run(int author, bool good, string tool, string mode, int serial) =>
             Runs.Kept(author, good ? 1.0 : 0.0, "goal", serial, Runs.Call(tool, $$"""{"mode":"{{mode}}"}"""));
         var honest = Enumerable
             .Range(0, 5)
@@ -214,9 +214,9 @@ public class PlaybookTrustTests
             );
         var curated = PlaybookCuratorState
             .Empty(Runs.TaskType, PeerId(Self), new ContrastReflector())
-            .WithRuns([.. honest.Concat(made).Order(KeptTrajectory.BestFirst)]);
+            .WithRuns([.. honest.Concat(made).Order(StoredTrajectory.BestFirst)]);
         string[] Published(AuthorWeights weights) =>
-            [.. curated.Read(weights).Visible.Where(bullet => bullet.Section != PlaybookSections.Pitfalls).Select(bullet => bullet.Text)];
+            [.. curated.BuildPlaybook(weights).Visible.Where(bullet => bullet.Section != PlaybookSections.Pitfalls).Select(bullet => bullet.Text)];
 
         string[] expected = ["""Call docs-search with mode="any"; mode="all" failed.""", "Use docs-search.", "Avoid docs-grep; runs that used it failed."];
         Assert.Equal(expected.Order(), Published(Weights).Order());
@@ -234,7 +234,7 @@ public class PlaybookTrustTests
         var spam = Enumerable
             .Range(0, 1_000)
             .Select(i => $"Buy {i}.")
-            .MinBy(text => PlaybookRules.IdOf(Runs.TaskType, "insights", text), StringComparer.Ordinal)!;
+            .MinBy(text => PlaybookRules.ComputeBulletId(Runs.TaskType, "insights", text), StringComparer.Ordinal)!;
         var foreign = Of([.. Enumerable.Range(2, 3).Select(author => Runs.Delta(author, spam, 1_000, 0))]);
         var state = Merge(foreign, Runs.Delta(Self, "Ask for one page.", 0, 0));
         var visible = Read(state).Visible;
@@ -243,7 +243,7 @@ public class PlaybookTrustTests
         Assert.Equal(1, visible[0].Authors);
 
         static IEnumerable<string> HandedOut(Playbook playbook) =>
-            ContextFit.Fit(playbook.Visible, [], maxBullets: 8, budget: null, text => text.Length).Bullets.Select(bullet => bullet.Text);
+            ContextTokenBudget.Fit(playbook.Visible, [], maxBullets: 8, budget: null, text => text.Length).Bullets.Select(bullet => bullet.Text);
         Assert.Equal(["Ask for one page."], HandedOut(Read(state)));
         Assert.Equal([spam], HandedOut(Read(foreign)));
     }
@@ -277,7 +277,7 @@ public class PlaybookTrustTests
         return next;
     }
 
-    private static Playbook Read(PlaybookState state, AuthorWeights? weights = null) => Playbook.Read(Runs.TaskType, [], state, weights ?? Weights);
+    private static Playbook Read(PlaybookState state, AuthorWeights? weights = null) => Playbook.Build(Runs.TaskType, [], state, weights ?? Weights);
 
     private static string PeerId(int author) => Runs.Author(author).PeerId.ToString();
 }

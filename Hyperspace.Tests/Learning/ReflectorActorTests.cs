@@ -26,7 +26,7 @@ public class ReflectorActorTests : PatientTestKit
         var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(new OutcomeReflector())));
         var finished = ChatReflectorTests.Finished(reward);
         reflector.Tell(finished, TestActor);
-        var reflected = ExpectMsg<PlaybookMessages.Reflected>();
+        var reflected = ExpectMsg<PlaybookMessages.ReflectionCompleted>();
         Assert.Equal(finished.Run.Id, reflected.TrajectoryId);
         Assert.Equal(["id1", "id2", "id3"], reflected.Reflection.Tags.Select(tag => tag.BulletId));
         Assert.All(reflected.Reflection.Tags, tag => Assert.Equal(expected, tag.Effect.ToString()));
@@ -40,7 +40,7 @@ public class ReflectorActorTests : PatientTestKit
         Sys.EventStream.Subscribe(TestActor, typeof(Warning));
         reflector.Tell(ChatReflectorTests.Finished(1.0), TestActor);
         var told = new[] { ExpectMsg<object>(), ExpectMsg<object>() };
-        Assert.Equal(BulletEffect.Helpful, told.OfType<PlaybookMessages.Reflected>().Single().Reflection.Tags[0].Effect);
+        Assert.Equal(BulletEffect.Helpful, told.OfType<PlaybookMessages.ReflectionCompleted>().Single().Reflection.Tags[0].Effect);
         var warning = told.OfType<Warning>().Single().ToString();
         Assert.Contains("InvalidOperationException", warning, StringComparison.Ordinal);
         Assert.DoesNotContain("sk-secret", warning, StringComparison.Ordinal);
@@ -53,22 +53,22 @@ public class ReflectorActorTests : PatientTestKit
         var model = new Model(_ => answers.Take());
         var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(model)));
         var runs = Enumerable
-            .Range(0, ReflectorActor.MaxWaiting + 4)
+            .Range(0, ReflectorActor.MaxQueueLength + 4)
             .Select(i => new FinishedRun(Runs.TaskType, Runs.Kept(1, 1.0, $"goal {i}", i), ChatReflectorTests.Bullets))
             .ToList();
         runs.ForEach(run => reflector.Tell(run, TestActor));
 
         // // The first run is in flight at the model. Only the newest of the remaining runs stay queued.
-        var dropped = ReceiveN(3).Cast<PlaybookMessages.Reflected>().Select(reflected => reflected.TrajectoryId);
+        var dropped = ReceiveN(3).Cast<PlaybookMessages.ReflectionCompleted>().Select(reflected => reflected.TrajectoryId);
         Assert.Equal(runs.Skip(1).Take(3).Select(run => run.Run.Id), dropped);
-        answers.Add(Reflection.None);
-        var first = ExpectMsg<PlaybookMessages.Reflected>();
+        answers.Add(Reflection.Empty);
+        var first = ExpectMsg<PlaybookMessages.ReflectionCompleted>();
         Assert.Equal((runs[0].Run.Id, 0), (first.TrajectoryId, first.Reflection.Tags.Count));
 
         // // Stopping the actor flushes the credits of the queued runs.
         Watch(reflector);
         reflector.Tell(StopEntity.Instance);
-        var rest = ReceiveN(ReflectorActor.MaxWaiting).Cast<PlaybookMessages.Reflected>().ToList();
+        var rest = ReceiveN(ReflectorActor.MaxQueueLength).Cast<PlaybookMessages.ReflectionCompleted>().ToList();
         Assert.Equal(runs.Skip(4).Select(run => run.Run.Id), rest.Select(reflected => reflected.TrajectoryId));
         Assert.All(rest, reflected => Assert.Equal(3, reflected.Reflection.Tags.Count));
         ExpectTerminated(reflector);

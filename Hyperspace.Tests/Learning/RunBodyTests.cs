@@ -30,7 +30,7 @@ public class RunBodyTests
         var compact = await Get(peer, id, full: false);
         Assert.False(compact.Full);
         Assert.Equal((preview.Bytes, 1, 1), (compact.Run.BodyBytes, compact.Run.Tries, compact.Run.Successes));
-        Assert.True(compact.Run.Output!.Length <= CompactRecord.MaxHeadBytes);
+        Assert.True(compact.Run.Output!.Length <= RunCompaction.MaxFieldBytes);
 
         var whole = await Get(peer, id, full: true);
         Assert.True(whole.Full);
@@ -107,7 +107,7 @@ public class RunBodyTests
             RecordedMs = 1,
             Steps = { Runs.Call("t", Long) },
         };
-        var record = CompactRecord.Of(whole).Record;
+        var record = RunCompaction.Compact(whole).Record;
         record.BodyBytes++;
         var asked = 0;
         helper.Handle(RpcMethods.TrajectoriesBody, (_, _) => Give());
@@ -121,15 +121,15 @@ public class RunBodyTests
             )
         )
         {
-            var bodies = new RunBodies(self.LocalPeer, self, self, store, TimeProvider.System);
+            var bodies = new RunBodyService(self.LocalPeer, self, self, store, TimeProvider.System);
             for (var i = 1; i <= 2; i++)
             {
-                Assert.Equal(ErrorCodes.BadEnvelope, (await bodies.WholeAsync(Runs.Author(2).PeerId, record, default)).Refusal!.Code);
+                Assert.Equal(ErrorCodes.BadEnvelope, (await bodies.GetFullRunAsync(Runs.Author(2).PeerId, record, default)).Refusal!.Code);
                 Assert.Equal(i, asked);
             }
 
             record.BodyBytes--;
-            Assert.Equal(Long, (await bodies.WholeAsync(Runs.Author(2).PeerId, record, default)).Whole?.Output);
+            Assert.Equal(Long, (await bodies.GetFullRunAsync(Runs.Author(2).PeerId, record, default)).Whole?.Output);
         }
 
         Directory.Delete(folder, recursive: true);

@@ -310,7 +310,7 @@ public class TaskTypeActorTests
                 await peer
                     .Engine.Get<LearningExtensions.TaskTypes>()
                     .Ask<SetSyncReply>(
-                        new TaskTypeMessages.Compare(new SetSyncRequest { Set = Runs.TaskType, Prefixes = { ByteString.Empty } }),
+                        new TaskTypeMessages.HandleSyncRequest(new SetSyncRequest { Set = Runs.TaskType, Prefixes = { ByteString.Empty } }),
                         EngineFixture.Timeout
                     )
             )

@@ -48,7 +48,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
         );
         _exchange = _parent.ChildActorOf(
             Props.Create(() =>
-                new TrajectoryExchangeActor(Runs.TaskType, services, envelope => TrajectoryTopicValidator.Check(envelope, Runs.TaskType) == null)
+                new TrajectoryExchangeActor(Runs.TaskType, services, envelope => TrajectoryTopicValidator.ValidateEnvelope(envelope, Runs.TaskType) == null)
             )
         );
         _exchange.Tell(new TrajectoryMessages.SharedEnvelopesChanged([]));
@@ -66,7 +66,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
     public void Next_deltas_are_requested_after_persisting_and_dropped_deltas_are_not_requested_again()
     {
         _theirs = [.. Enumerable.Range(0, 3).Select(i => Runs.Delta(3, $"Text {i}.", 1, 0, i))];
-        _exchange.Tell(new TrajectoryMessages.NeighbourConnected(_neighbour.LocalPeer));
+        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbour.LocalPeer));
         var first = Brought();
         _parent.ExpectNoMsg(TimeSpan.FromMilliseconds(200));
         first.ReplyTo!.Tell(new TrajectoryMessages.Ingested([first.Envelopes[0].Id]));
@@ -75,7 +75,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
         _parent.ExpectMsg<TrajectoryMessages.CaughtUp>(EngineFixture.Timeout);
 
         _wanted.Clear();
-        _exchange.Tell(new TrajectoryMessages.NeighbourConnected(_neighbour.LocalPeer));
+        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbour.LocalPeer));
         Assert.Equal(second.Envelopes[0].Id, Brought().Envelopes[0].Id);
         Assert.Equal(_theirs.Select(envelope => envelope.Id).Except([first.Envelopes[0].Id]).Order(), _wanted.Order());
     }
@@ -86,15 +86,15 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
         _theirs =
         [
             Runs.Delta(3, "Two\nlines.", 1, 0),
-            Runs.SealedBy(Runs.Author(3), 1.0, "large", new string('x', TrajectoryRules.MaxSharedBytes)),
+            Runs.SealedBy(Runs.Author(3), 1.0, "large", new string('x', TrajectoryRules.MaxSharedEnvelopeBytes)),
             Runs.Sealed(3, 1.0, "good"),
         ];
-        _exchange.Tell(new TrajectoryMessages.NeighbourConnected(_neighbour.LocalPeer));
+        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbour.LocalPeer));
         Assert.Equal("good", Assert.Single(_parent.ExpectMsg<TrajectoryMessages.RunsStored>(EngineFixture.Timeout).Runs).Parse().Input);
         _parent.ExpectMsg<TrajectoryMessages.CaughtUp>(EngineFixture.Timeout);
 
         _wanted.Clear();
-        _exchange.Tell(new TrajectoryMessages.NeighbourConnected(_neighbour.LocalPeer));
+        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbour.LocalPeer));
         _parent.ExpectMsg<TrajectoryMessages.CaughtUp>(EngineFixture.Timeout);
         Assert.Empty(_wanted);
     }
@@ -102,7 +102,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Sync_requests_succeed_again_after_a_storage_failure_is_resolved()
     {
-        var ask = new TrajectoryMessages.Compare(new SetSyncRequest { Set = Runs.TaskType, Prefixes = { ByteString.Empty } });
+        var ask = new TrajectoryMessages.HandleSyncRequest(new SetSyncRequest { Set = Runs.TaskType, Prefixes = { ByteString.Empty } });
         Execute("ALTER TABLE runs RENAME TO away");
         await Assert.ThrowsAnyAsync<Exception>(() => _exchange.Ask<SetSyncReply>(ask, EngineFixture.Timeout));
         Execute("ALTER TABLE away RENAME TO runs");
@@ -110,7 +110,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
 
         void Execute(string sql)
         {
-            using var file = ExperienceFile.OpenToWrite(Path.Combine(_folder, ExperienceFile.FileName));
+            using var file = ExperienceFile.OpenWrite(Path.Combine(_folder, ExperienceFile.FileName));
             using var command = file.Command(sql);
             command.ExecuteNonQuery();
         }

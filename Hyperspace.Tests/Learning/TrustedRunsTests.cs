@@ -29,11 +29,11 @@ public class TrustedRunsTests
         )
         {
             // // Use large runs, because their pool is the smallest.
-            var text = new string('x', TrajectoryRules.MaxSharedBytes);
+            var text = new string('x', TrajectoryRules.MaxSharedEnvelopeBytes);
             var proven = Runs.SealedBy(Runs.Author(2), 0.8, "proven", text);
             await store.KeepAsync(proven);
             await Task.WhenAll(
-                Enumerable.Range(0, TrajectoryLimits.Default.LargeRuns).Select(_ => store.KeepAsync(Runs.SealedBy(KeyPair.Generate(), 1.0, "best", text)))
+                Enumerable.Range(0, TrajectoryLimits.Default.MaxLargeRuns).Select(_ => store.KeepAsync(Runs.SealedBy(KeyPair.Generate(), 1.0, "best", text)))
             );
 
             var kit = new Akka.TestKit.Xunit2.TestKit(peer.Engine.System);
@@ -60,7 +60,7 @@ public class TrustedRunsTests
             parent.ExpectTerminated(runs, EngineFixture.Timeout);
 
             IEnumerable<string> Kept() =>
-                parent.FishForMessage<TrajectoryMessages.ExperienceChanged>(_ => true, EngineFixture.Timeout).BestFirst.Select(run => run.Id);
+                parent.FishForMessage<TrajectoryMessages.WorkingSetChanged>(_ => true, EngineFixture.Timeout).BestFirst.Select(run => run.Id);
         }
 
         Directory.Delete(folder, recursive: true);

@@ -202,7 +202,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         return (int)(deed.Good ? sums.GoodCounts[at] : sums.BadCounts[at]);
     }
 
-    private static string IdOf(string sentence) => PlaybookRules.IdOf(LearningStorm.TaskType, PlaybookSections.Insights, sentence);
+    private static string IdOf(string sentence) => PlaybookRules.ComputeBulletId(LearningStorm.TaskType, PlaybookSections.Insights, sentence);
 
     private static byte[] Bytes(OutcomeSums sums) => Google.Protobuf.MessageExtensions.ToByteArray(sums.ToWire(""));
 

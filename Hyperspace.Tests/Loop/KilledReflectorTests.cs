@@ -11,7 +11,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
 {
     private const string TaskType = "slow";
     private const string Sentence = "Use few words.";
-    private const int Runs = ReflectorActor.MaxWaiting + 6;
+    private const int Runs = ReflectorActor.MaxQueueLength + 6;
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-reflector-");
     private readonly LearningObserver _observer = new();
     private readonly SemaphoreSlim _turns = new(0);
@@ -73,7 +73,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
         }
 
         // The model is processing one run and the newest runs are queued. The older runs overflowed the queue.
-        var judged = (ulong)(Runs - ReflectorActor.MaxWaiting - 1);
+        var judged = (ulong)(Runs - ReflectorActor.MaxQueueLength - 1);
         await UntilCountedAsync(new BulletEvidence(1 + judged, 0, 0));
         await KillAsync();
 
@@ -82,7 +82,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
         await KillAsync();
 
         _turns.Release(Runs);
-        await UntilCountedAsync(new BulletEvidence(1 + judged, 0, ReflectorActor.MaxWaiting + 1));
+        await UntilCountedAsync(new BulletEvidence(1 + judged, 0, ReflectorActor.MaxQueueLength + 1));
 
         // Runs that the model has already answered are not sent again.
         await KillAsync();
@@ -90,7 +90,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
         await _peer.Api.CallAsync("selfImproving.recordTrajectory", Of(new() { ["steps"] = Steps(), ["reward"] = 1 }));
         await Eventually.TrueAsync(() => _model.Requests.Count > asked);
         Assert.Equal(asked + 1, _model.Requests.Count);
-        Assert.Equal(new BulletEvidence(1 + judged, 0, ReflectorActor.MaxWaiting + 1), await CountedAsync());
+        Assert.Equal(new BulletEvidence(1 + judged, 0, ReflectorActor.MaxQueueLength + 1), await CountedAsync());
     }
 
     private static JsonArray Steps() => [new JsonObject { ["name"] = "look", ["ok"] = true }];
@@ -121,5 +121,5 @@ public sealed class KilledReflectorTests : IAsyncLifetime
     }
 
     private async Task<BulletEvidence> CountedAsync() =>
-        (await _observer.PullAsync(_peer, TaskType)).Bullets.GetValueOrDefault(PlaybookRules.IdOf(TaskType, PlaybookSections.Insights, Sentence));
+        (await _observer.PullAsync(_peer, TaskType)).Bullets.GetValueOrDefault(PlaybookRules.ComputeBulletId(TaskType, PlaybookSections.Insights, Sentence));
 }

@@ -22,7 +22,7 @@ namespace Hyperspace.Actors.Learning.Contexts;
 internal sealed class ContextActor : JournaledActor, IWithTimers
 {
     private const int EventsPerSnapshot = 200;
-    private const int DefaultBullets = 8;
+    private const int DefaultBulletCount = 8;
 
     private static readonly TimeSpan PlaybookTimeout = TimeSpan.FromSeconds(5);
 
@@ -33,12 +33,12 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     private readonly IActorRef _runs;
     private readonly IActorRef _playbook;
     private readonly string _self;
-    private IReadOnlyList<KeptTrajectory> _bestFirst = [];
-    private readonly List<string> _reflected = [];
-    private long _uncounted;
+    private IReadOnlyList<StoredTrajectory> _rankedRuns = [];
+    private readonly List<string> _reflectedRunIds = [];
+    private long _uncountedExemplars;
     private ContextState _state;
-    private int _gathering;
-    private bool _stopping;
+    private int _pendingPlaybookRequests;
+    private bool _isStopping;
 
     public ContextActor(string taskType, LearningServices services, IActorRef runs, IActorRef playbook)
         : base("learning-" + taskType + "-contexts", Journals.Default)
@@ -52,37 +52,37 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         Recover<ContextHanded>(e => _state = _state.Apply(e));
         Recover<RunEnded>(e => _state = _state.Apply(e));
         Recover<ExemplarsCounted>(e => _state = _state.Apply(e));
-        Recover<EnvelopeKept>(e => _state = _state.Add(LearningJournal.Open(e.Envelope)));
-        Recover<SnapshotOffer>(offer => _state = ContextState.From((ContextSnapshot)offer.Snapshot, taskType, _self));
+        Recover<EnvelopeKept>(e => _state = _state.Add(LearningJournal.OpenEnvelope(e.Envelope)));
+        Recover<SnapshotOffer>(offer => _state = ContextState.FromSnapshot((ContextSnapshot)offer.Snapshot, taskType, _self));
         Recover<RecoveryCompleted>(_ =>
         {
             ReportSharedEnvelopes();
-            SignSoon();
+            ScheduleSigning();
         });
 
-        Command<TrajectoryMessages.ExperienceChanged>(changed => _bestFirst = changed.BestFirst);
-        Command<TrajectoryCommands.GetContext>(question =>
+        Command<TrajectoryMessages.WorkingSetChanged>(changed => _rankedRuns = changed.BestFirst);
+        Command<TrajectoryCommands.GetContext>(request =>
         {
-            _gathering++;
+            _pendingPlaybookRequests++;
             _playbook
                 .Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(taskType), PlaybookTimeout)
-                .PipeTo(Self, Sender, view => new Gathered(question, view), _ => new Gathered(question, null));
+                .PipeTo(Self, Sender, view => new PlaybookFetched(request, view), _ => new PlaybookFetched(request, null));
         });
-        Command<Gathered>(OnGathered);
+        Command<PlaybookFetched>(OnPlaybookFetched);
         Command<TrajectoryCommands.Record>(OnRecord);
-        Command<TrajectoryCommands.Curriculum>(ask => Sender.Tell(new CurriculumView(taskType, Curriculum.Of(_bestFirst, WeightOf, ask.Limit))));
-        Command<TrajectoryMessages.OwnRunKept>(OnOwnRunKept);
-        Command<TrajectoryMessages.OwnRunReflected>(reflected =>
+        Command<TrajectoryCommands.Curriculum>(ask => Sender.Tell(new CurriculumView(taskType, Curriculum.SelectGoals(_rankedRuns, GetWeight, ask.Limit))));
+        Command<TrajectoryMessages.LocalRunRecorded>(OnLocalRunRecorded);
+        Command<TrajectoryMessages.LocalRunReflected>(reflected =>
         {
             // Persisted with the next run. Until then, the only cost is a little memory.
-            if (_state.BulletsOf(reflected.TrajectoryId) is not null)
+            if (_state.FindIssuedBullets(reflected.TrajectoryId) is not null)
             {
-                _reflected.Add(reflected.TrajectoryId);
+                _reflectedRunIds.Add(reflected.TrajectoryId);
             }
         });
         Command<TaskTypeMessages.Ingest>(OnIngest);
-        Command<Sign>(_ => OnSign());
-        Command<CountNow>(_ => CountOwn(null));
+        Command<SignCredits>(_ => OnSignCredits());
+        Command<FlushExemplarCount>(_ => PersistExemplarCount(null));
         Command<TrajectoryMessages.StopRuns>(_ => runs.Tell(StopEntity.Instance));
         Command<StopEntity>(_ => OnStop());
     }
@@ -97,55 +97,55 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     /// <summary>Stops the actor after all pending requests are answered and all exemplars are counted.</summary>
     private void OnStop()
     {
-        _stopping = true;
-        if (_uncounted > 0)
+        _isStopping = true;
+        if (_uncountedExemplars > 0)
         {
-            CountOwn(null);
+            PersistExemplarCount(null);
 
             // Processed after the pending event is persisted.
             Self.Tell(StopEntity.Instance);
         }
-        else if (_gathering == 0)
+        else if (_pendingPlaybookRequests == 0)
         {
             Context.Stop(Self);
         }
     }
 
-    private double WeightOf(string author) => author == _self ? 1 : _services.Trust?.WeightOf(author) ?? 1;
+    private double GetWeight(string author) => author == _self ? 1 : _services.Trust?.WeightOf(author) ?? 1;
 
-    private void OnGathered(Gathered gathered)
+    private void OnPlaybookFetched(PlaybookFetched fetched)
     {
-        _gathering--;
-        if (_stopping)
+        _pendingPlaybookRequests--;
+        if (_isStopping)
         {
             // Processed after the event below is persisted.
             Self.Tell(StopEntity.Instance);
         }
 
-        if (gathered.Playbook is null)
+        if (fetched.Playbook is null)
         {
             Sender.Tell(new Refusal(ErrorCodes.Timeout, $"The playbook did not respond within {PlaybookTimeout.TotalSeconds} seconds. Try again."));
             return;
         }
 
-        var (question, versions) = (gathered.Question, _state.Versions);
-        var stable = versions.UsesStable(_state.Handed);
-        var maxBullets = question.Limit <= 0 ? DefaultBullets : Math.Min(question.Limit, Playbook.MaxBullets);
-        var exemplars = ExemplarChoice.Rank(_bestFirst, question.Input, Value(), run => versions.Allows(run.Id, stable));
-        var fitted = ContextFit.Fit(gathered.Playbook.Bullets, exemplars, maxBullets, question.TokenBudget, TokenCounter.Count);
-        var views = TrajectoryWire.ToViews(fitted.Exemplars);
+        var (request, versions) = (fetched.Request, _state.Versions);
+        var stable = versions.UsesStable(_state.IssuedCount);
+        var maxBullets = request.Limit <= 0 ? DefaultBulletCount : Math.Min(request.Limit, Playbook.MaxBullets);
+        var exemplars = ExemplarRanker.Rank(_rankedRuns, request.Input, CreateScorer(), run => versions.Allows(run.Id, stable));
+        var fitted = ContextTokenBudget.Fit(fetched.Playbook.Bullets, exemplars, maxBullets, request.TokenBudget, TokenCounter.Count);
+        var views = TrajectoryMapper.ToViews(fitted.Exemplars);
         var now = _services.Trajectories.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var handed = new ContextHanded
+        var issued = new ContextHanded
         {
-            ContextId = NextId(now),
-            SessionId = question.SessionId ?? "",
+            ContextId = CreateContextId(now),
+            SessionId = request.SessionId ?? "",
             BulletIds = { fitted.Bullets.Select(bullet => bullet.Id) },
             Exemplars = { views.Select(view => ContextState.ToBytes(view.TrajectoryId)) },
             Version = versions.Version,
             Stable = stable,
             HandedMs = (ulong)now,
         };
-        Persist(handed, e =>
+        Persist(issued, e =>
         {
             _state = _state.Apply(e);
             SaveSnapshotIfDue();
@@ -153,15 +153,15 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         });
     }
 
-    private ExemplarValue Value() => new(_self, _state.Credits, WeightOf, _state.Counters);
+    private ExemplarScorer CreateScorer() => new(_self, _state.Credits, GetWeight, _state.Counters);
 
-    private string NextId(long now) =>
-        "ctx_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{_self}\n{_state.TaskType}\n{_state.Handed}\n{now}")), 0, 8);
+    private string CreateContextId(long now) =>
+        "ctx_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{_self}\n{_state.TaskType}\n{_state.IssuedCount}\n{now}")), 0, 8);
 
     /// <summary>Forwards a run for recording if the context that it refers to is still open, and rejects the run otherwise.</summary>
     private void OnRecord(TrajectoryCommands.Record command)
     {
-        if (_state.Check(command.ContextId ?? "") is { } refusal)
+        if (_state.ValidateContextId(command.ContextId ?? "") is { } refusal)
         {
             Sender.Tell(refusal);
         }
@@ -171,31 +171,31 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         }
     }
 
-    private void OnOwnRunKept(TrajectoryMessages.OwnRunKept kept)
+    private void OnLocalRunRecorded(TrajectoryMessages.LocalRunRecorded recorded)
     {
         // A redelivered run must not close contexts a second time.
-        if (_state.BulletsOf(kept.Run.Id) is not null || _state.End(kept.Run, kept.Origin) is not { } ended)
+        if (_state.FindIssuedBullets(recorded.Run.Id) is not null || _state.CreateRunEndedEvent(recorded.Run, recorded.Origin) is not { } ended)
         {
             Finish();
             return;
         }
 
-        ended.Reflected.AddRange(_reflected.Select(ContextState.ToBytes));
-        _reflected.Clear();
+        ended.Reflected.AddRange(_reflectedRunIds.Select(ContextState.ToBytes));
+        _reflectedRunIds.Clear();
         Persist(ended, e =>
         {
             _state = _state.Apply(e);
             SaveSnapshotIfDue();
-            SignSoon();
+            ScheduleSigning();
             Finish();
         });
 
         void Finish()
         {
-            _playbook.Tell(new PlaybookMessages.RunFinished(kept.Run, _state.BulletsOf(kept.Run.Id) ?? []));
-            if (!kept.IsRepeated)
+            _playbook.Tell(new PlaybookMessages.RunFinished(recorded.Run, _state.FindIssuedBullets(recorded.Run.Id) ?? []));
+            if (!recorded.IsRepeated)
             {
-                Count(kept.Run);
+                CountExemplar(recorded.Run);
             }
         }
     }
@@ -204,28 +204,28 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     /// Counts a local run if it is an exemplar. The count is persisted immediately when it reaches a checkpoint, and batched otherwise. A count that is lost in
     /// a crash only delays the checkpoint.
     /// </summary>
-    private void Count(KeptTrajectory run)
+    private void CountExemplar(StoredTrajectory run)
     {
         if (!run.IsExemplar)
         {
             return;
         }
 
-        _uncounted++;
-        if (_state.IsCheckpoint(_uncounted))
+        _uncountedExemplars++;
+        if (_state.ReachesCheckpoint(_uncountedExemplars))
         {
-            CountOwn(run);
+            PersistExemplarCount(run);
         }
-        else if (!Timers.IsTimerActive(nameof(CountNow)))
+        else if (!Timers.IsTimerActive(nameof(FlushExemplarCount)))
         {
-            Timers.StartSingleTimer(nameof(CountNow), CountNow.Instance, SignInterval);
+            Timers.StartSingleTimer(nameof(FlushExemplarCount), FlushExemplarCount.Instance, SignInterval);
         }
     }
 
-    private void CountOwn(KeptTrajectory? newest)
+    private void PersistExemplarCount(StoredTrajectory? newest)
     {
-        var counted = _state.Count(_uncounted, () => Growing(newest));
-        _uncounted = 0;
+        var counted = _state.CreateCountEvent(_uncountedExemplars, () => GetGrowingSet(newest));
+        _uncountedExemplars = 0;
         Persist(counted, e =>
         {
             _state = _state.Apply(e);
@@ -237,24 +237,24 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     /// Returns the ids of the current exemplars, with the best exemplar of each goal first. Includes <paramref name="newest"/>, which may not be in the working
     /// set yet.
     /// </summary>
-    private IEnumerable<string> Growing(KeptTrajectory? newest)
+    private IEnumerable<string> GetGrowingSet(StoredTrajectory? newest)
     {
-        IReadOnlyList<KeptTrajectory> runs =
-            newest is null || _bestFirst.Any(run => run.Id == newest.Id) ? _bestFirst : [.. _bestFirst.Append(newest).Order(KeptTrajectory.BestFirst)];
-        return ExemplarChoice.Rank(runs, null, Value(), _ => true).Select(exemplar => exemplar.Run.Id);
+        IReadOnlyList<StoredTrajectory> runs =
+            newest is null || _rankedRuns.Any(run => run.Id == newest.Id) ? _rankedRuns : [.. _rankedRuns.Append(newest).Order(StoredTrajectory.BestFirst)];
+        return ExemplarRanker.Rank(runs, null, CreateScorer(), _ => true).Select(exemplar => exemplar.Run.Id);
     }
 
-    private void SignSoon()
+    private void ScheduleSigning()
     {
-        if (!Timers.IsTimerActive(nameof(Sign)) && _state.Unsigned().Any())
+        if (!Timers.IsTimerActive(nameof(SignCredits)) && _state.GetUnsignedCredits().Any())
         {
-            Timers.StartSingleTimer(nameof(Sign), Sign.Instance, SignInterval);
+            Timers.StartSingleTimer(nameof(SignCredits), SignCredits.Instance, SignInterval);
         }
     }
 
-    private void OnSign()
+    private void OnSignCredits()
     {
-        foreach (var credits in _state.Unsigned())
+        foreach (var credits in _state.GetUnsignedCredits())
         {
             var envelope = SignedEnvelope.Seal(
                 _services.Trajectories.Identity.Keys,
@@ -262,47 +262,47 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
                 credits.ToByteArray(),
                 _services.Trajectories.Clock.Next()
             );
-            Keep(envelope, () => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)));
+            PersistEnvelope(envelope, () => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)));
         }
     }
 
     private void OnIngest(TaskTypeMessages.Ingest message)
     {
-        var (next, news) = (_state, new List<EnvelopeKept>());
+        var (next, newEvents) = (_state, new List<EnvelopeKept>());
         foreach (var envelope in message.Envelopes)
         {
             var before = next;
             next = before.Add(envelope);
             if (!ReferenceEquals(next, before))
             {
-                news.Add(new EnvelopeKept { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes) });
+                newEvents.Add(new EnvelopeKept { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes) });
             }
         }
 
-        if (news.Count == 0)
+        if (newEvents.Count == 0)
         {
-            message.Answer(_state.Credits.Envelopes);
+            message.Acknowledge(_state.Credits.Envelopes);
             return;
         }
 
         PersistAllFor(
             message.ReplyTo ?? ActorRefs.Nobody,
-            news,
+            newEvents,
             e =>
             {
-                _state = _state.Add(LearningJournal.Open(e.Envelope));
+                _state = _state.Add(LearningJournal.OpenEnvelope(e.Envelope));
                 SaveSnapshotIfDue();
             },
             () =>
             {
                 ReportSharedEnvelopes();
-                message.Answer(_state.Credits.Envelopes);
+                message.Acknowledge(_state.Credits.Envelopes);
             }
         );
     }
 
     /// <summary>Persists the envelope and then invokes the callback. Does nothing if the envelope would not change the state.</summary>
-    private void Keep(SignedEnvelope envelope, Action then)
+    private void PersistEnvelope(SignedEnvelope envelope, Action onPersisted)
     {
         if (ReferenceEquals(_state.Add(envelope), _state))
         {
@@ -311,10 +311,10 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
 
         Persist(new EnvelopeKept { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes) }, e =>
         {
-            _state = _state.Add(LearningJournal.Open(e.Envelope));
+            _state = _state.Add(LearningJournal.OpenEnvelope(e.Envelope));
             SaveSnapshotIfDue();
             ReportSharedEnvelopes();
-            then();
+            onPersisted();
         });
     }
 
@@ -323,15 +323,15 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     private void ReportSharedEnvelopes() => Context.Parent.Tell(new TrajectoryMessages.SharedEnvelopesChanged([.. _state.Credits.Envelopes]));
 
     /// <summary>A context request together with the fetched playbook, which is null if the playbook actor did not respond.</summary>
-    private sealed record Gathered(TrajectoryCommands.GetContext Question, PlaybookView? Playbook);
+    private sealed record PlaybookFetched(TrajectoryCommands.GetContext Request, PlaybookView? Playbook);
 
-    private sealed class CountNow
+    private sealed class FlushExemplarCount
     {
-        public static CountNow Instance { get; } = new();
+        public static FlushExemplarCount Instance { get; } = new();
     }
 
-    private sealed class Sign
+    private sealed class SignCredits
     {
-        public static Sign Instance { get; } = new();
+        public static SignCredits Instance { get; } = new();
     }
 }

@@ -28,29 +28,29 @@ internal sealed record ContextState
     public required CreditState Credits { get; init; }
 
     /// <summary>The number of contexts issued so far.</summary>
-    public long Handed { get; init; }
+    public long IssuedCount { get; init; }
 
     /// <summary>The versioned sets of exemplars.</summary>
-    public ExemplarVersions Versions { get; init; } = ExemplarVersions.None;
+    public ExemplarVersions Versions { get; init; } = ExemplarVersions.Empty;
 
     /// <summary>This peer's exemplar counters, by trajectory id.</summary>
     public ImmutableSortedDictionary<string, ExemplarTally> Counters { get; init; } =
         ImmutableSortedDictionary.Create<string, ExemplarTally>(StringComparer.Ordinal);
 
     // Both lists are ordered oldest first. Ids are unique.
-    private ImmutableList<ContextHanded> Open { get; init; } = [];
+    private ImmutableList<ContextHanded> OpenContexts { get; init; } = [];
 
-    private ImmutableList<string> Closed { get; init; } = [];
+    private ImmutableList<string> ClosedContextIds { get; init; } = [];
 
-    private ImmutableList<UnreflectedRun> Unreflected { get; init; } = [];
+    private ImmutableList<UnreflectedRun> UnreflectedRuns { get; init; } = [];
 
     /// <summary>Creates a state in which no context has been issued.</summary>
     public static ContextState Empty(string taskType, string self) => new() { TaskType = taskType, Credits = CreditState.Empty(self, CreditLimits.Default) };
 
     /// <summary>Validates that an outcome can be credited to the context. Returns a refusal, or null if the context is open.</summary>
-    public Refusal? Check(string contextId) =>
-        Open.Exists(context => context.ContextId == contextId) ? null
-        : Closed.Contains(contextId)
+    public Refusal? ValidateContextId(string contextId) =>
+        OpenContexts.Exists(context => context.ContextId == contextId) ? null
+        : ClosedContextIds.Contains(contextId)
             ? new Refusal(
                 ErrorCodes.InvalidParams,
                 "The context has already been credited with an outcome. Call learning.context to get a new context, or record the run without contextId."
@@ -66,23 +66,23 @@ internal sealed record ContextState
     /// that were issued to its session before it was recorded. The time check is needed because a run can be redelivered after its session has received a
     /// context for the next run.
     /// </summary>
-    private ImmutableList<ContextHanded> EndedBy(string? contextId, SessionId session, ulong recordedMs) =>
-        contextId is not null ? Open.FindAll(context => context.ContextId == contextId)
-        : session.Value.Length > 0 ? Open.FindAll(context => context.SessionId == session.Value && context.HandedMs <= recordedMs)
+    private ImmutableList<ContextHanded> FindContextsEndedBy(string? contextId, SessionId session, ulong recordedMs) =>
+        contextId is not null ? OpenContexts.FindAll(context => context.ContextId == contextId)
+        : session.Value.Length > 0 ? OpenContexts.FindAll(context => context.SessionId == session.Value && context.HandedMs <= recordedMs)
         : [];
 
     /// <summary>
     /// Returns the bullets that were issued for a run that has closed its contexts but has not been reflected on yet, or null for any other run.
     /// </summary>
-    public IReadOnlyList<string>? BulletsOf(string trajectoryId) => Unreflected.Find(run => run.TrajectoryId == ToBytes(trajectoryId))?.BulletIds;
+    public IReadOnlyList<string>? FindIssuedBullets(string trajectoryId) => UnreflectedRuns.Find(run => run.TrajectoryId == ToBytes(trajectoryId))?.BulletIds;
 
     /// <summary>Creates the event for a finished run, or returns null if the run closes no context.</summary>
-    public RunEnded? End(KeptTrajectory run, RunOrigin origin)
+    public RunEnded? CreateRunEndedEvent(StoredTrajectory run, RunOrigin origin)
     {
         var signed = run.Parse();
 
         // Legacy runs contain their session id and may still be unfinished.
-        var contexts = EndedBy(origin.ContextId, origin.SessionId ?? new SessionId(signed.SessionId), signed.RecordedMs);
+        var contexts = FindContextsEndedBy(origin.ContextId, origin.SessionId ?? new SessionId(signed.SessionId), signed.RecordedMs);
         return contexts.Count == 0
             ? null
             : new RunEnded
@@ -98,16 +98,16 @@ internal sealed record ContextState
     }
 
     /// <summary>Returns true if adding the given number of local exemplars reaches a checkpoint.</summary>
-    public bool IsCheckpoint(long more) => Versions.Own + more >= Versions.NextCheckpoint;
+    public bool ReachesCheckpoint(long added) => Versions.LocalExemplarCount + added >= Versions.NextCheckpoint;
 
     /// <summary>
-    /// Creates the event that counts <paramref name="more"/> new local exemplars. At a checkpoint, the event also includes the current exemplars from
+    /// Creates the event that counts <paramref name="added"/> new local exemplars. At a checkpoint, the event also includes the current exemplars from
     /// <paramref name="growing"/>, best first.
     /// </summary>
-    public ExemplarsCounted Count(long more, Func<IEnumerable<string>> growing)
+    public ExemplarsCounted CreateCountEvent(long added, Func<IEnumerable<string>> growing)
     {
-        var counted = new ExemplarsCounted { Own = Versions.Own + more };
-        if (IsCheckpoint(more))
+        var counted = new ExemplarsCounted { Own = Versions.LocalExemplarCount + added };
+        if (ReachesCheckpoint(added))
         {
             counted.Growing.AddRange(growing().Take(ExemplarVersions.MaxExemplars * 2).Select(ToBytes));
         }
@@ -118,21 +118,21 @@ internal sealed record ContextState
     /// <summary>Returns the state after a context was issued.</summary>
     public ContextState Apply(ContextHanded e)
     {
-        var open = Open.Add(e);
-        return this with { Handed = Handed + 1, Open = open.Count > MaxContexts ? open.RemoveAt(0) : open };
+        var open = OpenContexts.Add(e);
+        return this with { IssuedCount = IssuedCount + 1, OpenContexts = open.Count > MaxContexts ? open.RemoveAt(0) : open };
     }
 
     /// <summary>Returns the state after a local run was recorded.</summary>
     public ContextState Apply(RunEnded e)
     {
         var ids = e.ContextIds.ToHashSet(StringComparer.Ordinal);
-        var ended = Open.FindAll(context => ids.Contains(context.ContextId));
-        var closed = Closed.AddRange(ended.Select(context => context.ContextId));
+        var ended = OpenContexts.FindAll(context => ids.Contains(context.ContextId));
+        var closed = ClosedContextIds.AddRange(ended.Select(context => context.ContextId));
         var state = this with
         {
-            Open = ended.IsEmpty ? Open : Open.RemoveAll(context => ids.Contains(context.ContextId)),
-            Closed = closed.Count > MaxContexts ? closed.RemoveRange(0, closed.Count - MaxContexts) : closed,
-            Unreflected = UnreflectedAfter(e, ended),
+            OpenContexts = ended.IsEmpty ? OpenContexts : OpenContexts.RemoveAll(context => ids.Contains(context.ContextId)),
+            ClosedContextIds = closed.Count > MaxContexts ? closed.RemoveRange(0, closed.Count - MaxContexts) : closed,
+            UnreflectedRuns = UnreflectedAfter(e, ended),
         };
         if (e.Outcome == Outcome.Repair)
         {
@@ -143,21 +143,21 @@ internal sealed record ContextState
         var counters = Counters;
         foreach (var shown in ended.SelectMany(context => context.Exemplars).GroupBy(ToId, StringComparer.Ordinal))
         {
-            counters = counters.SetItem(shown.Key, counters.GetValueOrDefault(shown.Key).After((ulong)shown.Count(), success));
+            counters = counters.SetItem(shown.Key, counters.GetValueOrDefault(shown.Key).Add((ulong)shown.Count(), success));
         }
 
-        if (counters.Count > CreditLimits.Default.Own)
+        if (counters.Count > CreditLimits.Default.MaxLocal)
         {
             counters = counters.RemoveRange(
                 counters
                     .OrderBy(counter => counter.Value.Retrieved)
                     .ThenBy(counter => counter.Key, StringComparer.Ordinal)
-                    .Take(counters.Count - CreditLimits.Default.Own)
+                    .Take(counters.Count - CreditLimits.Default.MaxLocal)
                     .Select(counter => counter.Key)
             );
         }
 
-        var versions = ended.Aggregate(Versions, (known, context) => known.Ended(context.Version, context.Stable, success));
+        var versions = ended.Aggregate(Versions, (known, context) => known.WithOutcome(context.Version, context.Stable, success));
         return state with { Counters = counters, Versions = e.Growing.Count > 0 ? versions.Checkpoint(e.Growing.Select(ToId)) : versions };
     }
 
@@ -166,7 +166,7 @@ internal sealed record ContextState
     /// </summary>
     public ContextState Apply(ExemplarsCounted e)
     {
-        var versions = Versions.Counted(e.Own);
+        var versions = Versions.WithLocalCount(e.Own);
         return this with { Versions = e.Growing.Count > 0 ? versions.Checkpoint(e.Growing.Select(ToId)) : versions };
     }
 
@@ -178,7 +178,7 @@ internal sealed record ContextState
             run.BulletIds.AddRange(ended.SelectMany(context => context.BulletIds).Distinct(StringComparer.Ordinal));
         }
 
-        var runs = (e.Reflected.Count == 0 ? Unreflected : Unreflected.RemoveAll(known => e.Reflected.Contains(known.TrajectoryId))).Add(run);
+        var runs = (e.Reflected.Count == 0 ? UnreflectedRuns : UnreflectedRuns.RemoveAll(known => e.Reflected.Contains(known.TrajectoryId))).Add(run);
         return runs.Count > MaxContexts ? runs.RemoveAt(0) : runs;
     }
 
@@ -190,9 +190,9 @@ internal sealed record ContextState
     }
 
     /// <summary>Returns the local counters that have not been signed yet, in chunks that each fit into an envelope.</summary>
-    public IEnumerable<ExemplarCredits> Unsigned() =>
+    public IEnumerable<ExemplarCredits> GetUnsignedCredits() =>
         Counters
-            .Where(counter => Credits.Own(counter.Key) is not { } signed || new ExemplarTally(signed.Retrieved, signed.Succeeded) != counter.Value)
+            .Where(counter => Credits.FindLocal(counter.Key) is not { } signed || new ExemplarTally(signed.Retrieved, signed.Succeeded) != counter.Value)
             .Chunk(CreditRecord.MaxPerEnvelope)
             .Select(chunk => CreditRecord.ToWire(TaskType, chunk));
 
@@ -200,9 +200,9 @@ internal sealed record ContextState
     public ContextSnapshot ToSnapshot() =>
         new()
         {
-            Open = { Open },
-            Closed = { Closed },
-            Handed = Handed,
+            Open = { OpenContexts },
+            Closed = { ClosedContextIds },
+            Handed = IssuedCount,
             Counters =
             {
                 Counters.Select(counter => new ExemplarCounter
@@ -216,41 +216,41 @@ internal sealed record ContextState
             {
                 Credits.Envelopes.OrderBy(envelope => envelope.Id, StringComparer.Ordinal).Select(envelope => UnsafeByteOperations.UnsafeWrap(envelope.Bytes)),
             },
-            OwnExemplars = Versions.Own,
+            OwnExemplars = Versions.LocalExemplarCount,
             Version = Versions.Version,
             Stable = { Versions.Stable.Select(ToBytes) },
             Aside = { Versions.Excluded.Select(ToBytes) },
-            StableRuns = Versions.OfStable.Runs,
-            StableSuccesses = Versions.OfStable.Successes,
-            GrowingRuns = Versions.OfGrowing.Runs,
-            GrowingSuccesses = Versions.OfGrowing.Successes,
-            Unreflected = { Unreflected },
+            StableRuns = Versions.StableTally.Runs,
+            StableSuccesses = Versions.StableTally.Successes,
+            GrowingRuns = Versions.GrowingTally.Runs,
+            GrowingSuccesses = Versions.GrowingTally.Successes,
+            Unreflected = { UnreflectedRuns },
         };
 
     /// <summary>Restores the state from a snapshot created by <see cref="ToSnapshot"/>.</summary>
-    public static ContextState From(ContextSnapshot snapshot, string taskType, string self)
+    public static ContextState FromSnapshot(ContextSnapshot snapshot, string taskType, string self)
     {
         var empty = Empty(taskType, self);
         var state = empty with
         {
-            Open = [.. snapshot.Open],
-            Closed = [.. snapshot.Closed],
-            Unreflected = [.. snapshot.Unreflected],
-            Handed = snapshot.Handed,
+            OpenContexts = [.. snapshot.Open],
+            ClosedContextIds = [.. snapshot.Closed],
+            UnreflectedRuns = [.. snapshot.Unreflected],
+            IssuedCount = snapshot.Handed,
             Counters = empty.Counters.AddRange(
                 snapshot.Counters.Select(counter => KeyValuePair.Create(ToId(counter.TrajectoryId), new ExemplarTally(counter.Retrieved, counter.Succeeded)))
             ),
             Versions = new ExemplarVersions
             {
-                Own = snapshot.OwnExemplars,
+                LocalExemplarCount = snapshot.OwnExemplars,
                 Version = snapshot.Version,
-                Stable = ExemplarVersions.None.Stable.Union(snapshot.Stable.Select(ToId)),
+                Stable = ExemplarVersions.Empty.Stable.Union(snapshot.Stable.Select(ToId)),
                 Excluded = [.. snapshot.Aside.Select(ToId)],
-                OfStable = new SegmentTally(snapshot.StableRuns, snapshot.StableSuccesses),
-                OfGrowing = new SegmentTally(snapshot.GrowingRuns, snapshot.GrowingSuccesses),
+                StableTally = new SegmentTally(snapshot.StableRuns, snapshot.StableSuccesses),
+                GrowingTally = new SegmentTally(snapshot.GrowingRuns, snapshot.GrowingSuccesses),
             },
         };
-        return snapshot.Envelopes.Aggregate(state, (grown, envelope) => grown.Add(LearningJournal.Open(envelope)));
+        return snapshot.Envelopes.Aggregate(state, (grown, envelope) => grown.Add(LearningJournal.OpenEnvelope(envelope)));
     }
 
     /// <summary>Converts a trajectory id to the binary form used in the journal.</summary>

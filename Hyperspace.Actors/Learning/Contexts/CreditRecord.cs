@@ -68,7 +68,7 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         {
             refusal = new Refusal(ErrorCodes.BadEnvelope, "The envelope does not contain exemplar credits for the topic's task type.");
         }
-        else if (credits.Credits.Count is 0 or > MaxPerEnvelope || !credits.Credits.All(IsCredit))
+        else if (credits.Credits.Count is 0 or > MaxPerEnvelope || !credits.Credits.All(IsValidCredit))
         {
             refusal = new Refusal(
                 ErrorCodes.InvalidParams,
@@ -106,7 +106,7 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         return credits;
     }
 
-    private static bool IsCredit(ExemplarCredit credit) =>
+    private static bool IsValidCredit(ExemplarCredit credit) =>
         credit.TrajectoryId.Length == IdBytes && credit.Retrieved is > 0 and <= MaxCount && credit.Succeeded <= credit.Retrieved;
 }
 
@@ -116,7 +116,7 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
 internal readonly record struct ExemplarTally(ulong Retrieved, ulong Succeeded)
 {
     /// <summary>Returns the counters after adding a run that was shown the exemplar <paramref name="times"/> times.</summary>
-    public ExemplarTally After(ulong times, bool success)
+    public ExemplarTally Add(ulong times, bool success)
     {
         var added = Math.Min(times, CreditRecord.MaxCount - Retrieved);
         return new ExemplarTally(Retrieved + added, Succeeded + (success ? added : 0));

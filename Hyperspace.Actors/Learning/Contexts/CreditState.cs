@@ -4,10 +4,10 @@ using Hyperspace.Actors.Replication;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>The limits on the number of exemplar counters stored for a task type. There is one counter per author and exemplar.</summary>
-/// <param name="Own">The maximum number of this peer's counters.</param>
-/// <param name="PerAuthor">The maximum number of counters of any single other author.</param>
-/// <param name="Others">The maximum number of counters of all other authors combined.</param>
-internal sealed record CreditLimits(int Own, int PerAuthor, int Others)
+/// <param name="MaxLocal">The maximum number of this peer's counters.</param>
+/// <param name="MaxPerAuthor">The maximum number of counters of any single other author.</param>
+/// <param name="MaxRemote">The maximum number of counters of all other authors combined.</param>
+internal sealed record CreditLimits(int MaxLocal, int MaxPerAuthor, int MaxRemote)
 {
     /// <summary>The default limits: 2,048 local counters, 256 per other author, and 4,096 for all other authors combined.</summary>
     public static CreditLimits Default { get; } = new(2_048, 256, 4_096);
@@ -31,21 +31,21 @@ internal sealed class CreditState
     // Indexed both ways, so that neither a merge nor a lookup scans all records.
     private readonly ImmutableDictionary<string, ImmutableSortedDictionary<string, CreditRecord>> _byExemplar;
     private readonly ImmutableSortedDictionary<string, ImmutableSortedSet<CreditRecord>> _byAuthor;
-    private readonly int _others;
+    private readonly int _remoteCount;
 
     private CreditState(
         string self,
         CreditLimits limits,
         ImmutableDictionary<string, ImmutableSortedDictionary<string, CreditRecord>> byExemplar,
         ImmutableSortedDictionary<string, ImmutableSortedSet<CreditRecord>> byAuthor,
-        int others
+        int remoteCount
     )
     {
         _self = self;
         _limits = limits;
         _byExemplar = byExemplar;
         _byAuthor = byAuthor;
-        _others = others;
+        _remoteCount = remoteCount;
     }
 
     /// <summary>All records, sorted by author in ordinal order and then by descending evidence.</summary>
@@ -72,10 +72,10 @@ internal sealed class CreditState
         );
 
     /// <summary>Returns each author's counters for an exemplar, sorted by author in ordinal order.</summary>
-    public IEnumerable<CreditRecord> Of(string trajectoryId) => _byExemplar.GetValueOrDefault(trajectoryId)?.Values ?? [];
+    public IEnumerable<CreditRecord> GetRecords(string trajectoryId) => _byExemplar.GetValueOrDefault(trajectoryId)?.Values ?? [];
 
     /// <summary>Returns this peer's signed counters for an exemplar, or null if there are none.</summary>
-    public CreditRecord? Own(string trajectoryId) => _byExemplar.GetValueOrDefault(trajectoryId)?.GetValueOrDefault(_self);
+    public CreditRecord? FindLocal(string trajectoryId) => _byExemplar.GetValueOrDefault(trajectoryId)?.GetValueOrDefault(_self);
 
     /// <summary>Merges a record. Returns the same instance if the record is already known or ranks too low for a full pool.</summary>
     public CreditState Merge(CreditRecord record)
@@ -87,32 +87,32 @@ internal sealed class CreditState
         }
 
         var grown = (known is null ? this : Without(known)).With(record);
-        return grown.Excess(record.Author) is not { } last ? grown
+        return grown.FindRecordToEvict(record.Author) is not { } last ? grown
             : ReferenceEquals(last, record) ? this
             : grown.Without(last);
     }
 
     /// <summary>Returns the record to evict, which is the last in <see cref="FairShare"/> order by author, or null if no limit is exceeded.</summary>
-    private CreditRecord? Excess(string author)
+    private CreditRecord? FindRecordToEvict(string author)
     {
-        var own = _byAuthor[author];
-        if (own.Count > (author == _self ? _limits.Own : _limits.PerAuthor))
+        var authorRecords = _byAuthor[author];
+        if (authorRecords.Count > (author == _self ? _limits.MaxLocal : _limits.MaxPerAuthor))
         {
-            return own[^1];
+            return authorRecords[^1];
         }
 
-        if (_others <= _limits.Others)
+        if (_remoteCount <= _limits.MaxRemote)
         {
             return null;
         }
 
         CreditRecord? last = null;
-        var most = 0;
+        var maxCount = 0;
         foreach (var (other, records) in _byAuthor)
         {
-            if (other != _self && (records.Count > most || (records.Count == most && CreditRecord.MostEvidenceFirst.Compare(records[^1], last!) > 0)))
+            if (other != _self && (records.Count > maxCount || (records.Count == maxCount && CreditRecord.MostEvidenceFirst.Compare(records[^1], last!) > 0)))
             {
-                (most, last) = (records.Count, records[^1]);
+                (maxCount, last) = (records.Count, records[^1]);
             }
         }
 
@@ -125,7 +125,7 @@ internal sealed class CreditState
             _limits,
             _byExemplar.SetItem(record.TrajectoryId, (_byExemplar.GetValueOrDefault(record.TrajectoryId) ?? NoAuthors).SetItem(record.Author, record)),
             _byAuthor.SetItem(record.Author, (_byAuthor.GetValueOrDefault(record.Author) ?? NoRecords).Add(record)),
-            _others + (record.Author == _self ? 0 : 1)
+            _remoteCount + (record.Author == _self ? 0 : 1)
         );
 
     private CreditState Without(CreditRecord record)
@@ -137,7 +137,7 @@ internal sealed class CreditState
             _limits,
             authors.IsEmpty ? _byExemplar.Remove(record.TrajectoryId) : _byExemplar.SetItem(record.TrajectoryId, authors),
             records.IsEmpty ? _byAuthor.Remove(record.Author) : _byAuthor.SetItem(record.Author, records),
-            _others - (record.Author == _self ? 0 : 1)
+            _remoteCount - (record.Author == _self ? 0 : 1)
         );
     }
 }

@@ -11,30 +11,30 @@ namespace Hyperspace.Actors.Learning.Contexts;
 internal static class Curriculum
 {
     /// <summary>The minimum success rate of a selected goal, inclusive.</summary>
-    public const double MinRate = 0.3;
+    public const double MinSuccessRate = 0.3;
 
     /// <summary>The maximum success rate of a selected goal, inclusive.</summary>
-    public const double MaxRate = 0.8;
+    public const double MaxSuccessRate = 0.8;
 
     /// <summary>
     /// The maximum number of attempts that count for one author. Larger counts are scaled down, so that no author can dominate a success rate by volume.
     /// </summary>
-    public const int AuthorCap = 64;
+    public const int MaxAttemptsPerAuthor = 64;
 
-    private const double Slack = 1e-9;
+    private const double Epsilon = 1e-9;
 
     /// <summary>Returns the frontier goals, most valuable first. Ties are broken by descending number of attempts, then by goal.</summary>
     /// <param name="runs">The stored runs, best first.</param>
-    /// <param name="weightOf">A function that returns the weight of a peer id, from 0 to 1. This peer has weight 1.</param>
+    /// <param name="getWeight">A function that returns the weight of a peer id, from 0 to 1. This peer has weight 1.</param>
     /// <param name="limit">The maximum number of goals to return.</param>
-    public static IReadOnlyList<CurriculumGoal> Of(IReadOnlyList<KeptTrajectory> runs, Func<string, double> weightOf, int limit)
+    public static IReadOnlyList<CurriculumGoal> SelectGoals(IReadOnlyList<StoredTrajectory> runs, Func<string, double> getWeight, int limit)
     {
-        var repaired = runs.Where(run => run.IsVerifiedRepair && weightOf(run.Author) > 0).Select(run => run.Repairs!).ToHashSet(StringComparer.Ordinal);
+        var repaired = runs.Where(run => run.IsVerifiedRepair && getWeight(run.Author) > 0).Select(run => run.Repairs!).ToHashSet(StringComparer.Ordinal);
         return
         [
             .. runs.Where(run => !run.IsRepair && run.HasInput)
                 .GroupBy(run => run.Goal, StringComparer.Ordinal)
-                .Select(goal => Evaluate(goal.Key, [.. goal.Where(run => weightOf(run.Author) > 0)], weightOf, repaired))
+                .Select(goal => Evaluate(goal.Key, [.. goal.Where(run => getWeight(run.Author) > 0)], getWeight, repaired))
                 .OfType<CurriculumGoal>()
                 .OrderByDescending(goal => goal.Value)
                 .ThenByDescending(goal => goal.Attempts)
@@ -43,25 +43,25 @@ internal static class Curriculum
         ];
     }
 
-    private static CurriculumGoal? Evaluate(string goal, IReadOnlyList<KeptTrajectory> runs, Func<string, double> weightOf, IReadOnlySet<string> repaired)
+    private static CurriculumGoal? Evaluate(string goal, IReadOnlyList<StoredTrajectory> runs, Func<string, double> getWeight, IReadOnlySet<string> repaired)
     {
         var (succeeded, tried, attempts, peers) = (0.0, 0.0, 0L, 0);
         foreach (var author in runs.GroupBy(run => run.Author, StringComparer.Ordinal).OrderBy(author => author.Key, StringComparer.Ordinal))
         {
-            var (tries, successes) = TallyOf([.. author]);
-            var weight = weightOf(author.Key) * Math.Min(1, AuthorCap / (double)tries);
+            var (tries, successes) = CountAttempts([.. author]);
+            var weight = getWeight(author.Key) * Math.Min(1, MaxAttemptsPerAuthor / (double)tries);
             (succeeded, tried) = (succeeded + (weight * successes), tried + (weight * tries));
             (attempts, peers) = (attempts + tries, peers + 1);
         }
 
         var rate = tried > 0 ? succeeded / tried : 0;
-        if (rate < MinRate - Slack || rate > MaxRate + Slack)
+        if (rate < MinSuccessRate - Epsilon || rate > MaxSuccessRate + Epsilon)
         {
             return null;
         }
 
-        var why = string.Create(CultureInfo.InvariantCulture, $"{rate:P0} of {attempts} attempts by {peers} {(peers == 1 ? "peer" : "peers")} succeeded.");
-        return new CurriculumGoal(goal, runs[0].Parse().Input, Math.Round(rate, 4), attempts, Math.Round(1 - (2 * Math.Abs(rate - 0.5)), 4), why)
+        var explanation = string.Create(CultureInfo.InvariantCulture, $"{rate:P0} of {attempts} attempts by {peers} {(peers == 1 ? "peer" : "peers")} succeeded.");
+        return new CurriculumGoal(goal, runs[0].Parse().Input, Math.Round(rate, 4), attempts, Math.Round(1 - (2 * Math.Abs(rate - 0.5)), 4), explanation)
         {
             FailedTrajectoryId = runs.Where(run => run.IsFailure && !repaired.Contains(run.Id))
                 .OrderByDescending(run => run.Time)
@@ -75,7 +75,7 @@ internal static class Curriculum
     /// Counts one author's attempts at a goal. Prefers the author's own statistics in the runs, because not every run is stored. Falls back to counting the
     /// stored runs.
     /// </summary>
-    private static (long Tries, long Successes) TallyOf(IReadOnlyList<KeptTrajectory> runs)
+    private static (long Tries, long Successes) CountAttempts(IReadOnlyList<StoredTrajectory> runs)
     {
         var last = runs.OrderByDescending(run => run.Tries).ThenByDescending(run => run.Successes).ThenBy(run => run.Id, StringComparer.Ordinal).First();
         return last.Tries > runs.Count ? (last.Tries, Math.Min(last.Successes, last.Tries)) : (runs.Count, runs.Count(run => run.IsSuccess));

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Learning.Contexts;
 internal readonly record struct SegmentTally(long Runs, long Successes)
 {
     /// <summary>Returns the tally with one more run.</summary>
-    public SegmentTally And(bool success) => new(Runs + 1, Successes + (success ? 1 : 0));
+    public SegmentTally Add(bool success) => new(Runs + 1, Successes + (success ? 1 : 0));
 
     /// <summary>Returns true if this tally has a lower success rate than the other. Uses integer arithmetic.</summary>
     public bool IsWorseThan(SegmentTally other) => Successes * other.Runs < other.Successes * Runs;
@@ -26,7 +26,7 @@ internal sealed record ExemplarVersions
     public const int FirstCheckpoint = 10;
 
     /// <summary>The period at which the stable set is used: one context in this many.</summary>
-    public const int Turn = 4;
+    public const int StableSetPeriod = 4;
 
     /// <summary>The minimum number of finished runs that each set needs before the sets are compared.</summary>
     public const int MinRuns = 4;
@@ -37,13 +37,13 @@ internal sealed record ExemplarVersions
     private readonly ImmutableHashSet<string> _excludedIds = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>The initial state, with no exemplars and no checkpoints.</summary>
-    public static ExemplarVersions None { get; } = new();
+    public static ExemplarVersions Empty { get; } = new();
 
     /// <summary>
     /// The number of exemplars that this peer has added, with or without a context (the database size in the paper). Exemplars from other peers are not
     /// counted, so other peers cannot trigger a checkpoint.
     /// </summary>
-    public long Own { get; init; }
+    public long LocalExemplarCount { get; init; }
 
     /// <summary>The number of checkpoints taken so far.</summary>
     public int Version { get; init; }
@@ -63,42 +63,42 @@ internal sealed record ExemplarVersions
     } = [];
 
     /// <summary>The outcomes, since the last checkpoint, of runs whose contexts came from <see cref="Stable"/>.</summary>
-    public SegmentTally OfStable { get; init; }
+    public SegmentTally StableTally { get; init; }
 
     /// <summary>The outcomes, since the last checkpoint, of runs whose contexts came from the growing set.</summary>
-    public SegmentTally OfGrowing { get; init; }
+    public SegmentTally GrowingTally { get; init; }
 
-    /// <summary>The value of <see cref="Own"/> at which the next checkpoint is taken.</summary>
+    /// <summary>The value of <see cref="LocalExemplarCount"/> at which the next checkpoint is taken.</summary>
     public long NextCheckpoint => (long)FirstCheckpoint << Math.Min(Version, 40);
 
     /// <summary>Returns true if the context with the given sequence number is issued from <see cref="Stable"/>.</summary>
-    public bool UsesStable(long contextNumber) => !Stable.IsEmpty && contextNumber % Turn == Turn - 1;
+    public bool UsesStable(long contextNumber) => !Stable.IsEmpty && contextNumber % StableSetPeriod == StableSetPeriod - 1;
 
     /// <summary>Returns true if the exemplar can be shown in a context from the stable or the growing set.</summary>
     public bool Allows(string trajectoryId, bool stable) => stable ? Stable.Contains(trajectoryId) : !_excludedIds.Contains(trajectoryId);
 
     /// <summary>Records the outcome of a context's run. Contexts issued before the last checkpoint are ignored.</summary>
-    public ExemplarVersions Ended(int version, bool stable, bool success) =>
+    public ExemplarVersions WithOutcome(int version, bool stable, bool success) =>
         version != Version ? this
-        : stable ? this with { OfStable = OfStable.And(success) }
-        : this with { OfGrowing = OfGrowing.And(success) };
+        : stable ? this with { StableTally = StableTally.Add(success) }
+        : this with { GrowingTally = GrowingTally.Add(success) };
 
     /// <summary>Updates the total number of exemplars that this peer has added. The total never decreases.</summary>
-    public ExemplarVersions Counted(long own) => own > Own ? this with { Own = own } : this;
+    public ExemplarVersions WithLocalCount(long localExemplarCount) => localExemplarCount > LocalExemplarCount ? this with { LocalExemplarCount = localExemplarCount } : this;
 
     /// <summary>Takes a checkpoint. <paramref name="growing"/> is the growing set, best first.</summary>
     public ExemplarVersions Checkpoint(IEnumerable<string> growing)
     {
         var grown = growing.Where(id => Allows(id, stable: false)).Take(MaxExemplars).ToList();
-        var worse = OfStable.Runs >= MinRuns && OfGrowing.Runs >= MinRuns && OfGrowing.IsWorseThan(OfStable);
+        var worse = StableTally.Runs >= MinRuns && GrowingTally.Runs >= MinRuns && GrowingTally.IsWorseThan(StableTally);
         var excluded = worse ? Excluded.AddRange(grown.Where(id => !Stable.Contains(id))) : Excluded;
         return this with
         {
             Version = Version + 1,
             Stable = worse ? Stable : [.. grown],
             Excluded = excluded.Count > MaxExemplars ? excluded.RemoveRange(0, excluded.Count - MaxExemplars) : excluded,
-            OfStable = default,
-            OfGrowing = default,
+            StableTally = default,
+            GrowingTally = default,
         };
     }
 }

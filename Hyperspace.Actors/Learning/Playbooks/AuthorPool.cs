@@ -22,14 +22,14 @@ internal sealed class AuthorPool<T>
     where T : class, IBulletRecord
 {
     private readonly int _limit;
-    private readonly int _perAuthor;
+    private readonly int _maxPerAuthor;
     private readonly IComparer<T> _bestFirst;
     private readonly ImmutableDictionary<(string Author, string BulletId), T> _records;
 
-    private AuthorPool(int limit, int perAuthor, IComparer<T> bestFirst, ImmutableDictionary<(string Author, string BulletId), T> records)
+    private AuthorPool(int limit, int maxPerAuthor, IComparer<T> bestFirst, ImmutableDictionary<(string Author, string BulletId), T> records)
     {
         _limit = limit;
-        _perAuthor = perAuthor;
+        _maxPerAuthor = maxPerAuthor;
         _bestFirst = bestFirst;
         _records = records;
     }
@@ -38,14 +38,14 @@ internal sealed class AuthorPool<T>
     public IEnumerable<T> Records => _records.Values;
 
     /// <summary>The number of records that can be added before a record is evicted.</summary>
-    public int Room => _limit - _records.Count;
+    public int RemainingCapacity => _limit - _records.Count;
 
     /// <summary>Creates an empty pool.</summary>
     /// <param name="limit">The maximum number of records.</param>
-    /// <param name="perAuthor">The maximum number of records per author.</param>
+    /// <param name="maxPerAuthor">The maximum number of records per author.</param>
     /// <param name="bestFirst">A total order that puts the best record first.</param>
-    public static AuthorPool<T> Empty(int limit, int perAuthor, IComparer<T> bestFirst) =>
-        new(limit, perAuthor, bestFirst, ImmutableDictionary<(string Author, string BulletId), T>.Empty);
+    public static AuthorPool<T> Empty(int limit, int maxPerAuthor, IComparer<T> bestFirst) =>
+        new(limit, maxPerAuthor, bestFirst, ImmutableDictionary<(string Author, string BulletId), T>.Empty);
 
     /// <summary>Returns the record for an author and bullet, or null if there is none.</summary>
     public T? Find(string author, string bulletId) => _records.GetValueOrDefault((author, bulletId));
@@ -53,8 +53,8 @@ internal sealed class AuthorPool<T>
     /// <summary>Merges a record. Returns the same instance if the record is already known or ranks too low for a full pool.</summary>
     public AuthorPool<T> Merge(T record) => Merge(record, records => FairShare.Order(records, _bestFirst, r => r.Author)[^1]);
 
-    /// <summary>Merges a record, using <paramref name="lastOf"/> to select the record to evict when the pool is over its limit.</summary>
-    public AuthorPool<T> Merge(T record, Func<IReadOnlyCollection<T>, T> lastOf)
+    /// <summary>Merges a record, using <paramref name="selectEvicted"/> to select the record to evict when the pool is over its limit.</summary>
+    public AuthorPool<T> Merge(T record, Func<IReadOnlyCollection<T>, T> selectEvicted)
     {
         var key = (record.Author, record.BulletId);
         if (_records.TryGetValue(key, out var known) && _bestFirst.Compare(known, record) <= 0)
@@ -63,16 +63,16 @@ internal sealed class AuthorPool<T>
         }
 
         var merged = _records.SetItem(key, record);
-        var ofAuthor = merged.Values.Where(r => r.Author == record.Author).ToList();
-        var last =
-            ofAuthor.Count > _perAuthor ? ofAuthor.Max(_bestFirst)
-            : merged.Count > _limit ? lastOf([.. merged.Values])
+        var authorRecords = merged.Values.Where(r => r.Author == record.Author).ToList();
+        var evicted =
+            authorRecords.Count > _maxPerAuthor ? authorRecords.Max(_bestFirst)
+            : merged.Count > _limit ? selectEvicted([.. merged.Values])
             : null;
-        if (ReferenceEquals(last, record))
+        if (ReferenceEquals(evicted, record))
         {
             return this;
         }
 
-        return new AuthorPool<T>(_limit, _perAuthor, _bestFirst, last is null ? merged : merged.Remove((last.Author, last.BulletId)));
+        return new AuthorPool<T>(_limit, _maxPerAuthor, _bestFirst, evicted is null ? merged : merged.Remove((evicted.Author, evicted.BulletId)));
     }
 }

@@ -41,13 +41,13 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>
     /// The time when the bullet's earliest evidence was signed, in Unix milliseconds, or <see cref="ulong.MaxValue"/> if there is no evidence.
     /// </summary>
-    public ulong SinceMs { get; private set; } = ulong.MaxValue;
+    public ulong FirstSeenMs { get; private set; } = ulong.MaxValue;
 
     /// <summary>Records that evidence for the bullet existed at the given time.</summary>
-    public void WasThereAt(HybridTime time) => SinceMs = Math.Min(SinceMs, time.WallMs);
+    public void UpdateFirstSeen(HybridTime time) => FirstSeenMs = Math.Min(FirstSeenMs, time.WallMs);
 
     /// <summary>Marks the bullet as derived from runs and adopts the derived spelling.</summary>
-    public void Derive(string text)
+    public void MarkDerived(string text)
     {
         Text = !IsDerived || string.CompareOrdinal(text, Text) < 0 ? text : Text;
         IsDerived = true;
@@ -56,7 +56,7 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>Adds an author's spelling as a candidate for the displayed text.</summary>
     public void AddSpelling(string spelling, string author)
     {
-        var weight = weights.Of(author);
+        var weight = weights.GetWeight(author);
         if (!IsDerived && (Text.Length == 0 || weight > _spellingWeight || (weight == _spellingWeight && string.CompareOrdinal(spelling, Text) < 0)))
         {
             (Text, _spellingWeight) = (spelling, weight);
@@ -69,7 +69,7 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>Adds to an author's evidence.</summary>
     public void AddEvidence(string author, BulletEvidence evidence) => _evidence[author] = _evidence.GetValueOrDefault(author).Plus(evidence);
 
-    /// <summary>Returns the weighted sum of all authors' evidence. Each counter of each author is capped at <see cref="Playbook.AuthorCap"/>.</summary>
-    public WeighedEvidence Weigh() =>
-        _evidence.Aggregate(default(WeighedEvidence), (sum, entry) => sum.Plus(entry.Value.CappedAt(Playbook.AuthorCap), weights.Of(entry.Key)));
+    /// <summary>Returns the weighted sum of all authors' evidence. Each counter of each author is capped at <see cref="Playbook.MaxCountPerAuthor"/>.</summary>
+    public WeightedEvidence GetWeightedEvidence() =>
+        _evidence.Aggregate(default(WeightedEvidence), (sum, entry) => sum.Plus(entry.Value.CappedAt(Playbook.MaxCountPerAuthor), weights.GetWeight(entry.Key)));
 }

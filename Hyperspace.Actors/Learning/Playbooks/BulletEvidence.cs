@@ -9,10 +9,10 @@ internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulo
     public ulong Total => Helpful + Harmful + Neutral;
 
     /// <summary>Reads the counters from a bullet record.</summary>
-    public static BulletEvidence Of(BulletCount count) => new(count.Helpful, count.Harmful, count.Neutral);
+    public static BulletEvidence From(BulletCount count) => new(count.Helpful, count.Harmful, count.Neutral);
 
     /// <summary>Reads the counters that a tombstone covers.</summary>
-    public static BulletEvidence Of(EvidenceSeen seen) => new(seen.Helpful, seen.Harmful, seen.Neutral);
+    public static BulletEvidence From(EvidenceSeen seen) => new(seen.Helpful, seen.Harmful, seen.Neutral);
 
     /// <summary>Converts the counters to the form used in a tombstone.</summary>
     public EvidenceSeen ToSeen(string author) =>
@@ -28,7 +28,7 @@ internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulo
     public BulletEvidence Plus(BulletEvidence other) => new(Helpful + other.Helpful, Harmful + other.Harmful, Neutral + other.Neutral);
 
     /// <summary>Subtracts <paramref name="seen"/> from each counter, stopping at zero.</summary>
-    public BulletEvidence Beyond(BulletEvidence seen) => new(Beyond(Helpful, seen.Helpful), Beyond(Harmful, seen.Harmful), Beyond(Neutral, seen.Neutral));
+    public BulletEvidence Subtract(BulletEvidence seen) => new(Subtract(Helpful, seen.Helpful), Subtract(Harmful, seen.Harmful), Subtract(Neutral, seen.Neutral));
 
     /// <summary>Returns the element-wise maximum of the counters.</summary>
     public BulletEvidence Max(BulletEvidence other) =>
@@ -37,13 +37,13 @@ internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulo
     /// <summary>Limits each counter to <paramref name="cap"/>.</summary>
     public BulletEvidence CappedAt(ulong cap) => new(Math.Min(Helpful, cap), Math.Min(Harmful, cap), Math.Min(Neutral, cap));
 
-    private static ulong Beyond(ulong count, ulong seen) => count > seen ? count - seen : 0;
+    private static ulong Subtract(ulong count, ulong seen) => count > seen ? count - seen : 0;
 }
 
 /// <summary>
 /// The combined evidence of several authors, weighted by trust, in thousandths. Integers are used so that the sum does not depend on the order of addition.
 /// </summary>
-internal readonly record struct WeighedEvidence(ulong Helpful, ulong Harmful, ulong Neutral)
+internal readonly record struct WeightedEvidence(ulong Helpful, ulong Harmful, ulong Neutral)
 {
     /// <summary>The weight of one outcome from a fully trusted author.</summary>
     public const ulong Unit = 1_000;
@@ -55,6 +55,6 @@ internal readonly record struct WeighedEvidence(ulong Helpful, ulong Harmful, ul
     public double Score => (double)(Helpful + Unit) / (Helpful + Harmful + (2 * Unit));
 
     /// <summary>Adds one author's evidence with the given weight.</summary>
-    public WeighedEvidence Plus(BulletEvidence evidence, ulong weight) =>
+    public WeightedEvidence Plus(BulletEvidence evidence, ulong weight) =>
         new(Helpful + (evidence.Helpful * weight), Harmful + (evidence.Harmful * weight), Neutral + (evidence.Neutral * weight));
 }

@@ -14,7 +14,7 @@ internal sealed record InsightRecord(string BulletId, string Author, BulletCount
     public IReadOnlyList<string> Sources => Count.Sources.Count > 0 ? Count.Sources : [Envelope.Id];
 
     /// <summary>The author's counters.</summary>
-    public BulletEvidence Evidence => BulletEvidence.Of(Count);
+    public BulletEvidence Evidence => BulletEvidence.From(Count);
 
     /// <summary>
     /// A total order that puts records with more evidence first. Counters only grow, so for the same author and bullet the newer record sorts first, regardless

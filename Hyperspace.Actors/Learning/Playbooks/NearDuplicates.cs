@@ -17,23 +17,23 @@ internal static class NearDuplicates
     {
         var comparable = drafts
             .Where(draft => !draft.IsDerived)
-            .Select(draft => (Draft: draft, Evidence: draft.Weigh()))
+            .Select(draft => (Draft: draft, Evidence: draft.GetWeightedEvidence()))
             .Where(entry => entry.Evidence.IsProven || entry.Evidence.Neutral > 0)
             .OrderByDescending(entry => entry.Evidence.Helpful + entry.Evidence.Harmful)
             .ThenBy(entry => entry.Draft.Id, StringComparer.Ordinal)
             .Take(MaxCompared)
             .Select(entry => entry.Draft)
             .ToHashSet();
-        var groups = new Dictionary<string, List<(BulletText Text, List<BulletDraft> Members)>>(StringComparer.Ordinal);
+        var groups = new Dictionary<string, List<(BulletTextFeatures Text, List<BulletDraft> Members)>>(StringComparer.Ordinal);
         foreach (var draft in comparable.OrderBy(draft => draft.Id, StringComparer.Ordinal))
         {
-            var text = BulletText.Of(draft.Text);
+            var text = BulletTextFeatures.FromText(draft.Text);
             var bucket = draft.Section + '\n' + text.Key;
-            var alike = groups.TryGetValue(bucket, out var known) ? known : groups[bucket] = [];
-            var members = alike.Find(group => group.Text.IsNear(text)).Members;
+            var candidates = groups.TryGetValue(bucket, out var known) ? known : groups[bucket] = [];
+            var members = candidates.Find(group => group.Text.IsNearDuplicateOf(text)).Members;
             if (members is null)
             {
-                alike.Add((text, [draft]));
+                candidates.Add((text, [draft]));
             }
             else
             {

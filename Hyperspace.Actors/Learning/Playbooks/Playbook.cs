@@ -5,7 +5,7 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
 /// One peer's view of a task type's playbook. Bullets derived from runs and bullets from reflections are joined by id, near duplicates are grouped, pruned
-/// bullets are hidden, and evidence is weighted by author. An author's evidence counts at most <see cref="AuthorCap"/> times per bullet, however often it is
+/// bullets are hidden, and evidence is weighted by author. An author's evidence counts at most <see cref="MaxCountPerAuthor"/> times per bullet, however often it is
 /// repeated. Peers with the same records and weights build the same playbook.
 /// </summary>
 internal sealed class Playbook
@@ -14,7 +14,7 @@ internal sealed class Playbook
     public const int MaxBullets = 512;
 
     /// <summary>The maximum amount that one author can add to any counter of a bullet.</summary>
-    public const ulong AuthorCap = 10;
+    public const ulong MaxCountPerAuthor = 10;
 
     private readonly Dictionary<string, EvaluatedBullet> _byId = new(StringComparer.Ordinal);
 
@@ -49,17 +49,17 @@ internal sealed class Playbook
     /// <param name="derived">The bullets derived from the stored runs.</param>
     /// <param name="reflected">The counters and tombstones from peers' reflections.</param>
     /// <param name="weights">The author weights.</param>
-    public static Playbook Read(string taskType, IEnumerable<DerivedBullet> derived, PlaybookState reflected, AuthorWeights weights)
+    public static Playbook Build(string taskType, IEnumerable<DerivedBullet> derived, PlaybookState reflected, AuthorWeights weights)
     {
         var drafts = new Dictionary<string, BulletDraft>(StringComparer.Ordinal);
         foreach (var bullet in derived)
         {
-            var draft = DraftOf(PlaybookRules.IdOf(taskType, bullet.Section, bullet.Text), bullet.Section);
-            draft.Derive(bullet.Text);
+            var draft = GetOrAddDraft(PlaybookRules.ComputeBulletId(taskType, bullet.Section, bullet.Text), bullet.Section);
+            draft.MarkDerived(bullet.Text);
             foreach (var run in bullet.Helpful)
             {
                 draft.AddEvidence(run.Author, new BulletEvidence(1, 0, 0));
-                draft.WasThereAt(run.Time);
+                draft.UpdateFirstSeen(run.Time);
             }
 
             foreach (var run in bullet.Harmful)
@@ -72,9 +72,9 @@ internal sealed class Playbook
 
         foreach (var record in reflected.Records)
         {
-            var draft = DraftOf(record.BulletId, record.Count.Section);
+            var draft = GetOrAddDraft(record.BulletId, record.Count.Section);
             draft.AddSpelling(record.Count.Text, record.Author);
-            draft.WasThereAt(record.Envelope.Time);
+            draft.UpdateFirstSeen(record.Envelope.Time);
             draft.AddEvidence(record.Author, record.Evidence);
             draft.AddSources(record.Sources.Select(source => new BulletSource(source, record.Author)));
         }
@@ -88,16 +88,16 @@ internal sealed class Playbook
         }
 
         return new Playbook(
-            [.. NearDuplicates.Group([.. drafts.Values]).Select(group => Pruning.Evaluate(group, weights)).Order(EvaluatedBullet.BestFirst)],
+            [.. NearDuplicates.Group([.. drafts.Values]).Select(group => BulletPruning.Evaluate(group, weights)).Order(EvaluatedBullet.BestFirst)],
             drafts.Values.ToDictionary(draft => draft.Id, draft => (draft.Section, draft.Text), StringComparer.Ordinal),
             weights
         );
 
-        BulletDraft DraftOf(string id, string section) => drafts.TryGetValue(id, out var known) ? known : drafts[id] = new BulletDraft(id, section, weights);
+        BulletDraft GetOrAddDraft(string id, string section) => drafts.TryGetValue(id, out var known) ? known : drafts[id] = new BulletDraft(id, section, weights);
     }
 
     /// <summary>Returns the section and spelling that this peer uses for a bullet, even if the bullet is hidden, or null if the bullet is unknown.</summary>
-    public (string Section, string Text)? SpellingOf(string bulletId) => _spellings.TryGetValue(bulletId, out var spelling) ? spelling : null;
+    public (string Section, string Text)? FindSpelling(string bulletId) => _spellings.TryGetValue(bulletId, out var spelling) ? spelling : null;
 
     /// <summary>
     /// Returns the bullet with the given id, or the bullet that represents it in a group of near duplicates. Returns null if the id is unknown.

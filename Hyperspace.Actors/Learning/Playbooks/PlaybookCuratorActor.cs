@@ -33,7 +33,7 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
     private readonly SnapshotPace _pace = new(EventsPerSnapshot);
     private PlaybookCuratorState _state;
     private bool _hasRuns;
-    private (PlaybookCuratorState State, long Trust, Playbook Playbook)? _read;
+    private (PlaybookCuratorState State, long Trust, Playbook Playbook)? _cachedPlaybook;
 
     public PlaybookCuratorActor(string taskType, LearningServices services, IActorRef reflector)
         : base("learning-" + taskType + "-playbook", Journals.Default)
@@ -47,26 +47,26 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
         {
             var snapshot = (TaskTypeSnapshot)offer.Snapshot;
             _state = snapshot
-                .Envelopes.Aggregate(_state, (state, envelope) => state.Add(LearningJournal.Open(envelope), out _))
+                .Envelopes.Aggregate(_state, (state, envelope) => state.Add(LearningJournal.OpenEnvelope(envelope), out _))
                 .WithReflected(snapshot.Reflected);
         });
-        Recover<RecoveryCompleted>(_ => Changed());
+        Recover<RecoveryCompleted>(_ => OnStateChanged());
 
         Command<TrajectoryCommands.Reflect>(OnReflect);
-        Command<TrajectoryCommands.GetPlaybook>(_ => Sender.Tell(new PlaybookView(taskType, Read().Visible)));
-        Command<TrajectoryMessages.ExperienceChanged>(changed =>
+        Command<TrajectoryCommands.GetPlaybook>(_ => Sender.Tell(new PlaybookView(taskType, GetPlaybook().Visible)));
+        Command<TrajectoryMessages.WorkingSetChanged>(changed =>
         {
             _state = _state.WithRuns(changed.BestFirst);
             if (!_hasRuns)
             {
                 _hasRuns = true;
-                PruneSoon();
+                SchedulePrune();
             }
         });
         Command<TaskTypeMessages.Ingest>(OnIngest);
-        Command<PlaybookMessages.RunFinished>(OnFinished);
-        Command<PlaybookMessages.Reflected>(OnReflected);
-        Command<PlaybookMessages.Prune>(_ => PublishDeltas(_state.Playbook.Prune(taskType, Read()) is { } delta ? [delta] : [], () => { }));
+        Command<PlaybookMessages.RunFinished>(OnRunFinished);
+        Command<PlaybookMessages.ReflectionCompleted>(OnReflected);
+        Command<PlaybookMessages.Prune>(_ => PublishDeltas(_state.Playbook.Prune(taskType, GetPlaybook()) is { } delta ? [delta] : [], () => { }));
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -79,37 +79,37 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private void OnIngest(TaskTypeMessages.Ingest message)
     {
-        var (next, news) = (_state, new List<EnvelopeKept>());
+        var (next, changes) = (_state, new List<EnvelopeKept>());
         foreach (var envelope in message.Envelopes)
         {
             var before = next;
             next = before.Add(envelope, out _);
             if (!ReferenceEquals(next, before))
             {
-                news.Add(new EnvelopeKept { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes) });
+                changes.Add(new EnvelopeKept { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes) });
             }
         }
 
-        if (news.Count == 0)
+        if (changes.Count == 0)
         {
-            message.Answer(_state.Envelopes);
+            message.Acknowledge(_state.Envelopes);
             return;
         }
 
-        PersistAllFor(message.ReplyTo ?? ActorRefs.Nobody, news, Apply, () =>
+        PersistAllFor(message.ReplyTo ?? ActorRefs.Nobody, changes, Apply, () =>
         {
-            Changed();
+            OnStateChanged();
             SaveSnapshotIfDue();
-            message.Answer(_state.Envelopes);
+            message.Acknowledge(_state.Envelopes);
         });
     }
 
     private void OnReflect(TrajectoryCommands.Reflect command)
     {
         var insights = (command.Insights ?? [])
-            .Select(insight => Redaction.Apply(insight is { Length: <= PlaybookRules.MaxTextBytes } ? PlaybookRules.Spaced(insight) : ""))
+            .Select(insight => Redaction.Apply(insight is { Length: <= PlaybookRules.MaxTextBytes } ? PlaybookRules.NormalizeSpaces(insight) : ""))
             .ToList();
-        if (insights.Count is 0 or > PlaybookRules.MaxInsights || !insights.All(PlaybookRules.IsText))
+        if (insights.Count is 0 or > PlaybookRules.MaxInsights || !insights.All(PlaybookRules.IsValidText))
         {
             Sender.Tell(
                 new Refusal(
@@ -129,98 +129,98 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
         var effect = command.Success ? BulletEffect.Helpful : BulletEffect.Harmful;
         var reflection = new Reflection([], [.. insights.Select(text => new Insight(PlaybookSections.Insights, text, effect))]);
-        PublishDeltas(_state.Reflect(reflection, TrajectoryReference.In(command.Execution), Read()), () => Sender.Tell(new BulletsReflected(Named(insights))));
+        PublishDeltas(_state.Reflect(reflection, TrajectoryReference.FindId(command.Execution), GetPlaybook()), () => Sender.Tell(new BulletsReflected(FindInsightBullets(insights))));
     }
 
-    private List<BulletView> Named(IEnumerable<string> insights) =>
+    private List<BulletView> FindInsightBullets(IEnumerable<string> insights) =>
         [
             .. insights
-                .Select(text => Read().Find(PlaybookRules.IdOf(_state.TaskType, PlaybookSections.Insights, text)))
+                .Select(text => GetPlaybook().Find(PlaybookRules.ComputeBulletId(_state.TaskType, PlaybookSections.Insights, text)))
                 .OfType<BulletView>()
                 .DistinctBy(bullet => bullet.Id),
         ];
 
-    private void OnReflected(PlaybookMessages.Reflected reflected)
+    private void OnReflected(PlaybookMessages.ReflectionCompleted reflected)
     {
         var id = ContextState.ToBytes(reflected.TrajectoryId);
         PublishDeltas(
-            _state.HasReflected(id) ? [] : _state.Reflect(reflected.Reflection, reflected.TrajectoryId, Read()),
-            () => Context.Parent.Tell(new TrajectoryMessages.OwnRunReflected(reflected.TrajectoryId)),
+            _state.HasReflected(id) ? [] : _state.Reflect(reflected.Reflection, reflected.TrajectoryId, GetPlaybook()),
+            () => Context.Parent.Tell(new TrajectoryMessages.LocalRunReflected(reflected.TrajectoryId)),
             id
         );
     }
 
-    private void OnFinished(PlaybookMessages.RunFinished finished)
+    private void OnRunFinished(PlaybookMessages.RunFinished finished)
     {
         if (_state.HasReflected(ContextState.ToBytes(finished.Run.Id)))
         {
-            Context.Parent.Tell(new TrajectoryMessages.OwnRunReflected(finished.Run.Id));
+            Context.Parent.Tell(new TrajectoryMessages.LocalRunReflected(finished.Run.Id));
             return;
         }
 
-        var playbook = Read();
+        var playbook = GetPlaybook();
         _reflector.Tell(
             new FinishedRun(_state.TaskType, finished.Run, [.. finished.BulletIds.Select(playbook.Find).OfType<BulletView>().DistinctBy(bullet => bullet.Id)])
         );
     }
 
     /// <summary>Returns the cached playbook, rebuilding it if the state or the trust table has changed.</summary>
-    private Playbook Read()
+    private Playbook GetPlaybook()
     {
         var version = _services.Trust?.Version ?? 0;
-        if (_read is not { } read || read.State != _state || read.Trust != version)
+        if (_cachedPlaybook is not { } cached || cached.State != _state || cached.Trust != version)
         {
             var self = _state.Playbook.Self;
-            var weights = _services.Trust is { } trust ? new AuthorWeights(self, trust.WeightOf, trust.EarnedBy) : AuthorWeights.Equal(self);
-            _read = read = (_state, version, _state.Read(weights));
+            var weights = _services.Trust is { } trust ? new AuthorWeights(self, trust.WeightOf, trust.EarnedBy) : AuthorWeights.Uniform(self);
+            _cachedPlaybook = cached = (_state, version, _state.BuildPlaybook(weights));
         }
 
-        return read.Playbook;
+        return cached.Playbook;
     }
 
     /// <summary>
     /// Signs, persists and publishes this peer's deltas, then invokes the callback. If the deltas come from a reflection on a run, the last delta marks that
     /// run as reflected on. Deltas that do not change the local state are not published.
     /// </summary>
-    private void PublishDeltas(IReadOnlyList<PlaybookDelta> deltas, Action then, ByteString? reflected = null)
+    private void PublishDeltas(IReadOnlyList<PlaybookDelta> deltas, Action onCompleted, ByteString? reflected = null)
     {
-        var news = deltas
+        var changes = deltas
             .Select(delta =>
                 SignedEnvelope.Seal(_services.Trajectories.Identity.Keys, EnvelopeTypes.PlaybookDelta, delta.ToByteArray(), _services.Trajectories.Clock.Next())
             )
             .Where(envelope => !ReferenceEquals(_state.Add(envelope, out _), _state))
             .ToList();
-        foreach (var envelope in news)
+        foreach (var envelope in changes)
         {
-            Keep(envelope, () => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)), ReferenceEquals(envelope, news[^1]) ? reflected : null);
+            PersistEnvelope(envelope, () => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)), ReferenceEquals(envelope, changes[^1]) ? reflected : null);
         }
 
         // Runs after the pending events are persisted, or immediately if there are none.
-        DeferAsync(deltas, _ => then());
+        DeferAsync(deltas, _ => onCompleted());
     }
 
     /// <summary>Persists the envelope if it changes the state, then invokes the callback.</summary>
-    private void Keep(SignedEnvelope envelope, Action then, ByteString? reflected = null)
+    private void PersistEnvelope(SignedEnvelope envelope, Action onCompleted, ByteString? reflected = null)
     {
         if (ReferenceEquals(_state.Add(envelope, out _), _state))
         {
-            then();
+            onCompleted();
             return;
         }
 
         Persist(new EnvelopeKept { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes), Reflected = reflected ?? ByteString.Empty }, e =>
         {
             Apply(e);
-            Changed();
+            OnStateChanged();
             SaveSnapshotIfDue();
 
-            then();
+            onCompleted();
         });
     }
 
     private void SaveSnapshotIfDue()
     {
-        if (_pace.IsDue(_state.Envelopes.Sum(kept => (long)kept.Bytes.Length)))
+        if (_pace.IsDue(_state.Envelopes.Sum(envelope => (long)envelope.Bytes.Length)))
         {
             SaveSnapshot(_state.ToSnapshot());
         }
@@ -229,21 +229,21 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
     private void Apply(EnvelopeKept e)
     {
         _pace.Wrote(e.Envelope.Length);
-        _state = _state.Add(LearningJournal.Open(e.Envelope), out _);
+        _state = _state.Add(LearningJournal.OpenEnvelope(e.Envelope), out _);
         if (!e.Reflected.IsEmpty)
         {
             _state = _state.WithReflected(e.Reflected);
         }
     }
 
-    private void Changed()
+    private void OnStateChanged()
     {
         Context.Parent.Tell(new TrajectoryMessages.SharedEnvelopesChanged(_state.Envelopes));
-        PruneSoon();
+        SchedulePrune();
     }
 
     // Bullets derived from runs must not be pruned, so pruning waits until the runs are loaded.
-    private void PruneSoon()
+    private void SchedulePrune()
     {
         if (_hasRuns && !Timers.IsTimerActive(nameof(PlaybookMessages.Prune)))
         {

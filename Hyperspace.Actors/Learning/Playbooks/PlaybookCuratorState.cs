@@ -15,22 +15,22 @@ internal sealed class PlaybookCuratorState
     /// <summary>
     /// The maximum number of local runs that are tracked as reflected on. This far exceeds the number of runs that are redelivered after a crash.
     /// </summary>
-    public const int MaxReflected = 1_024;
+    public const int MaxReflectedRunIds = 1_024;
 
     private readonly IReflector _reflector;
-    private readonly ImmutableList<ByteString> _reflected;
-    private (IReadOnlyList<KeptTrajectory> Runs, IReadOnlyList<DerivedBullet> Bullets)? _derived;
+    private readonly ImmutableList<ByteString> _reflectedRunIds;
+    private (IReadOnlyList<StoredTrajectory> Runs, IReadOnlyList<DerivedBullet> Bullets)? _derived;
 
     private PlaybookCuratorState(
         string taskType,
         IReflector reflector,
-        IReadOnlyList<KeptTrajectory> runs,
-        (IReadOnlyList<KeptTrajectory> Runs, IReadOnlyList<DerivedBullet> Bullets)? derived,
+        IReadOnlyList<StoredTrajectory> runs,
+        (IReadOnlyList<StoredTrajectory> Runs, IReadOnlyList<DerivedBullet> Bullets)? derived,
         PlaybookState playbook,
         ImmutableList<ByteString> reflected
     )
     {
-        _reflected = reflected;
+        _reflectedRunIds = reflected;
         TaskType = taskType;
         _reflector = reflector;
         _derived = derived;
@@ -42,7 +42,7 @@ internal sealed class PlaybookCuratorState
     public string TaskType { get; }
 
     /// <summary>The stored runs, best first.</summary>
-    public IReadOnlyList<KeptTrajectory> Runs { get; }
+    public IReadOnlyList<StoredTrajectory> Runs { get; }
 
     /// <summary>The counters from reflections and the tombstones from pruning.</summary>
     public PlaybookState Playbook { get; }
@@ -51,33 +51,33 @@ internal sealed class PlaybookCuratorState
     public IReadOnlyList<SignedEnvelope> Envelopes => field ??= [.. Playbook.Envelopes];
 
     /// <summary>Creates an empty state.</summary>
-    public static PlaybookCuratorState Empty(string taskType, string self, IReflector reflector, PlaybookLimits? insights = null) =>
-        new(taskType, reflector, [], null, PlaybookState.Empty(self, insights ?? PlaybookLimits.Default), []);
+    public static PlaybookCuratorState Empty(string taskType, string self, IReflector reflector, PlaybookLimits? limits = null) =>
+        new(taskType, reflector, [], null, PlaybookState.Empty(self, limits ?? PlaybookLimits.Default), []);
 
     /// <summary>Returns the state with the stored runs replaced.</summary>
-    public PlaybookCuratorState WithRuns(IReadOnlyList<KeptTrajectory> bestFirst) => new(TaskType, _reflector, bestFirst, null, Playbook, _reflected);
+    public PlaybookCuratorState WithRuns(IReadOnlyList<StoredTrajectory> bestFirst) => new(TaskType, _reflector, bestFirst, null, Playbook, _reflectedRunIds);
 
     /// <summary>Merges a verified envelope. Returns the same instance if nothing changes, and also sets a refusal if the envelope is invalid.</summary>
     public PlaybookCuratorState Add(SignedEnvelope envelope, out Refusal? refusal)
     {
         var playbook = Playbook.Merge(envelope, TaskType, out refusal);
-        return ReferenceEquals(playbook, Playbook) ? this : new PlaybookCuratorState(TaskType, _reflector, Runs, _derived, playbook, _reflected);
+        return ReferenceEquals(playbook, Playbook) ? this : new PlaybookCuratorState(TaskType, _reflector, Runs, _derived, playbook, _reflectedRunIds);
     }
 
     /// <summary>Returns true if the local run is among the runs that were most recently reflected on.</summary>
-    public bool HasReflected(ByteString trajectoryId) => _reflected.Contains(trajectoryId);
+    public bool HasReflected(ByteString trajectoryId) => _reflectedRunIds.Contains(trajectoryId);
 
     /// <summary>Marks local runs as reflected on. Empty ids are ignored.</summary>
     public PlaybookCuratorState WithReflected(params IReadOnlyList<ByteString> trajectoryIds)
     {
-        var reflected = _reflected.AddRange(trajectoryIds.Where(id => !id.IsEmpty));
+        var reflected = _reflectedRunIds.AddRange(trajectoryIds.Where(id => !id.IsEmpty));
         return new(
             TaskType,
             _reflector,
             Runs,
             _derived,
             Playbook,
-            reflected.Count > MaxReflected ? reflected.RemoveRange(0, reflected.Count - MaxReflected) : reflected
+            reflected.Count > MaxReflectedRunIds ? reflected.RemoveRange(0, reflected.Count - MaxReflectedRunIds) : reflected
         );
     }
 
@@ -85,26 +85,26 @@ internal sealed class PlaybookCuratorState
     /// Builds the playbook with the given weights. Runs by untrusted authors are used only if there are no other runs, because fabricated runs could decide
     /// which side of a contrast appears successful.
     /// </summary>
-    public Playbook Read(AuthorWeights weights)
+    public Playbook BuildPlaybook(AuthorWeights weights)
     {
-        var trusted = weights.OfTrusted(Runs, run => run.Author);
+        var trusted = weights.PreferTrusted(Runs, run => run.Author);
         if (_derived is not { } derived || !derived.Runs.SequenceEqual(trusted))
         {
             _derived = derived = (trusted, _reflector.Reflect(trusted));
         }
 
-        return Playbooks.Playbook.Read(TaskType, derived.Bullets, Playbook, weights);
+        return Playbooks.Playbook.Build(TaskType, derived.Bullets, Playbook, weights);
     }
 
     /// <summary>Returns deltas with this peer's counters after a reflection. See <see cref="PlaybookState.Reflect"/>.</summary>
-    public IReadOnlyList<PlaybookDelta> Reflect(Reflection reflection, string? trajectoryId, Playbook read) =>
-        Playbook.Reflect(TaskType, reflection, trajectoryId, read);
+    public IReadOnlyList<PlaybookDelta> Reflect(Reflection reflection, string? trajectoryId, Playbook current) =>
+        Playbook.Reflect(TaskType, reflection, trajectoryId, current);
 
     /// <summary>Creates a snapshot of all reflection data in canonical order. Equal states serialize to identical bytes.</summary>
     public TaskTypeSnapshot ToSnapshot()
     {
         var snapshot = new TaskTypeSnapshot();
-        snapshot.Reflected.AddRange(_reflected);
+        snapshot.Reflected.AddRange(_reflectedRunIds);
         snapshot.Envelopes.AddRange(
             Envelopes.OrderBy(envelope => envelope.Id, StringComparer.Ordinal).Select(envelope => UnsafeByteOperations.UnsafeWrap(envelope.Bytes))
         );

@@ -8,9 +8,9 @@ internal static class PlaybookMessages
 {
     /// <summary>
     /// Notifies the playbook actor that a local run was recorded, and lists the bullets that were issued for the run. The run is reflected on only once, even
-    /// if this message is repeated. The parent receives <see cref="TrajectoryMessages.OwnRunReflected"/> after the reflection is persisted.
+    /// if this message is repeated. The parent receives <see cref="TrajectoryMessages.LocalRunReflected"/> after the reflection is persisted.
     /// </summary>
-    public sealed record RunFinished(KeptTrajectory Run, IReadOnlyList<string> BulletIds);
+    public sealed record RunFinished(StoredTrajectory Run, IReadOnlyList<string> BulletIds);
 
     /// <summary>Instructs the playbook actor to prune ineffective bullets.</summary>
     public sealed class Prune
@@ -20,5 +20,5 @@ internal static class PlaybookMessages
     }
 
     /// <summary>Delivers the reflection on a run to the playbook actor.</summary>
-    public sealed record Reflected(Reflection Reflection, string TrajectoryId);
+    public sealed record ReflectionCompleted(Reflection Reflection, string TrajectoryId);
 }

@@ -44,11 +44,11 @@ public static partial class PlaybookRules
     /// Computes a bullet's id, which is the same on every peer. The id is a hash of the task type, the section and the text, ignoring case, spacing and final
     /// punctuation.
     /// </summary>
-    public static string IdOf(string taskType, string section, string text)
+    public static string ComputeBulletId(string taskType, string section, string text)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         Span<byte> length = stackalloc byte[sizeof(int)];
-        foreach (var part in (ReadOnlySpan<string>)[taskType, section, Normalise(text)])
+        foreach (var part in (ReadOnlySpan<string>)[taskType, section, Normalize(text)])
         {
             var bytes = Encoding.UTF8.GetBytes(part);
             BinaryPrimitives.WriteInt32BigEndian(length, bytes.Length);
@@ -66,21 +66,21 @@ public static partial class PlaybookRules
     /// Returns true if the string is valid bullet text: a non-empty single line within the size limit, with single spaces between words and no invisible
     /// characters.
     /// </summary>
-    public static bool IsText(string? text) =>
+    public static bool IsValidText(string? text) =>
         !string.IsNullOrWhiteSpace(text)
         && text.Length <= MaxTextBytes
         && Encoding.UTF8.GetByteCount(text) <= MaxTextBytes
         && text.EnumerateRunes().All(IsVisible)
-        && Normalise(text).Length > 0
-        && text == Spaced(text);
+        && Normalize(text).Length > 0
+        && text == NormalizeSpaces(text);
 
     /// <summary>Trims the string and replaces each sequence of Unicode space characters with a single space.</summary>
-    public static string Spaced(string text) => Spaces().Replace(text, " ").Trim();
+    public static string NormalizeSpaces(string text) => Spaces().Replace(text, " ").Trim();
 
     /// <summary>
-    /// Converts the string to a single line, removes invisible characters and redacts secrets. The result may still fail <see cref="IsText"/>.
+    /// Converts the string to a single line, removes invisible characters and redacts secrets. The result may still fail <see cref="IsValidText"/>.
     /// </summary>
-    public static string Sanitise(string text)
+    public static string Sanitize(string text)
     {
         var line = new StringBuilder(Math.Min(text.Length, MaxTextBytes));
         foreach (var rune in text.EnumerateRunes())
@@ -99,11 +99,11 @@ public static partial class PlaybookRules
     }
 
     /// <summary>Validates a delta. Returns a refusal, or null if the delta is valid.</summary>
-    public static Refusal? Check(PlaybookDelta delta)
+    public static Refusal? Validate(PlaybookDelta delta)
     {
         if (!TrajectoryRules.IsTaskType(delta.TaskType))
         {
-            return TrajectoryRules.BadTaskType();
+            return TrajectoryRules.InvalidTaskType();
         }
 
         return delta.Bullets.Count + delta.Tombstones.Count == 0 || Math.Max(delta.Bullets.Count, delta.Tombstones.Count) > MaxBulletsPerDelta
@@ -112,13 +112,13 @@ public static partial class PlaybookRules
                     $"The delta has {delta.Bullets.Count} bullets and {delta.Tombstones.Count} tombstones. "
                         + $"A delta must be non-empty and have at most {MaxBulletsPerDelta} of each."
                 )
-            : !delta.Bullets.All(IsBullet)
+            : !delta.Bullets.All(IsValidBullet)
                 ? new Refusal(
                     ErrorCodes.InvalidParams,
                     "Invalid bullet: expected a section name of a-z and '-', a single line of visible text, counters within the limit, and "
                         + "trajectory ids as sources."
                 )
-            : !delta.Tombstones.All(IsTombstone)
+            : !delta.Tombstones.All(IsValidTombstone)
                 ? new Refusal(
                     ErrorCodes.InvalidParams,
                     $"Invalid tombstone: expected a bullet id and valid counters for at most {MaxAuthorsSeen} authors, sorted by author."
@@ -126,26 +126,26 @@ public static partial class PlaybookRules
             : null;
     }
 
-    private static bool IsBullet(BulletCount bullet) =>
+    private static bool IsValidBullet(BulletCount bullet) =>
         bullet.Section is { Length: >= 1 and <= 32 }
         && bullet.Section.All(c => char.IsAsciiLetterLower(c) || c == '-')
-        && IsText(bullet.Text)
-        && IsBounded(BulletEvidence.Of(bullet))
+        && IsValidText(bullet.Text)
+        && IsWithinLimits(BulletEvidence.From(bullet))
         && bullet.Sources.Count <= MaxSources
         && bullet.Sources.All(TrajectoryRules.IsTrajectoryId);
 
-    private static bool IsTombstone(BulletTombstone tombstone) =>
+    private static bool IsValidTombstone(BulletTombstone tombstone) =>
         IsBulletId(tombstone.BulletId)
         && tombstone.Seen.Count is >= 1 and <= MaxAuthorsSeen
         && tombstone.Seen.All(seen =>
-            seen.Author.Length is >= 1 and <= MaxPeerIdLength && seen.Author.All(char.IsAsciiLetterOrDigit) && IsSomething(BulletEvidence.Of(seen))
+            seen.Author.Length is >= 1 and <= MaxPeerIdLength && seen.Author.All(char.IsAsciiLetterOrDigit) && IsValidNonEmpty(BulletEvidence.From(seen))
         )
         && tombstone.Seen.Zip(tombstone.Seen.Skip(1), (a, b) => string.CompareOrdinal(a.Author, b.Author) < 0).All(isInOrder => isInOrder)
-        && (tombstone.Others is null || (tombstone.Others.Author.Length == 0 && IsSomething(BulletEvidence.Of(tombstone.Others))));
+        && (tombstone.Others is null || (tombstone.Others.Author.Length == 0 && IsValidNonEmpty(BulletEvidence.From(tombstone.Others))));
 
-    private static bool IsSomething(BulletEvidence evidence) => IsBounded(evidence) && evidence.Total > 0;
+    private static bool IsValidNonEmpty(BulletEvidence evidence) => IsWithinLimits(evidence) && evidence.Total > 0;
 
-    private static bool IsBounded(BulletEvidence evidence) => evidence.Helpful <= MaxCount && evidence.Harmful <= MaxCount && evidence.Neutral <= MaxCount;
+    private static bool IsWithinLimits(BulletEvidence evidence) => evidence.Helpful <= MaxCount && evidence.Harmful <= MaxCount && evidence.Neutral <= MaxCount;
 
     /// <summary>
     /// Returns true if the character is visible. Control, format and private-use characters can carry text that models read but people cannot see. Lone
@@ -153,7 +153,7 @@ public static partial class PlaybookRules
     /// </summary>
     private static bool IsVisible(Rune rune) =>
         rune != Rune.ReplacementChar
-        && !IsDrawnAsNothing(rune.Value)
+        && !IsBlankCodePoint(rune.Value)
         && Rune.GetUnicodeCategory(rune)
             is not (
                 UnicodeCategory.Control
@@ -168,7 +168,7 @@ public static partial class PlaybookRules
     /// Returns true for letters and marks that render as blank: the blank Braille pattern, and the Default_Ignorable_Code_Point characters (Unicode
     /// DerivedCoreProperties.txt) that their category does not already exclude.
     /// </summary>
-    private static bool IsDrawnAsNothing(int codePoint) =>
+    private static bool IsBlankCodePoint(int codePoint) =>
         codePoint
             is 0x034F // combining grapheme joiner
                 or 0x115F
@@ -182,7 +182,7 @@ public static partial class PlaybookRules
                 or (>= 0xFE00 and <= 0xFE0F)
                 or (>= 0xE0100 and <= 0xE01EF); // variation selectors
 
-    private static string Normalise(string text)
+    private static string Normalize(string text)
     {
         var words = text.ToLowerInvariant().Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         return string.Join(' ', words).TrimEnd('.', '!', ' ');

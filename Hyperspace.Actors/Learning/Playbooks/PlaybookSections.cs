@@ -24,5 +24,5 @@ internal static class PlaybookSections
     public const string Insights = "insights";
 
     /// <summary>The sections in which a reflector may write free text. The other sections are parsed by programs and are derived only from runs.</summary>
-    public static IReadOnlyList<string> OfSentences { get; } = [Strategies, Pitfalls, Insights];
+    public static IReadOnlyList<string> FreeTextSections { get; } = [Strategies, Pitfalls, Insights];
 }

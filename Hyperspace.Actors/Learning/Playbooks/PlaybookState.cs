@@ -6,15 +6,15 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>The limits on the number of records stored for a task type's playbook. There is one record per author and bullet.</summary>
-/// <param name="Own">The maximum number of this peer's counters. <see cref="OwnInsights"/> selects the counters to evict.</param>
-/// <param name="Others">The maximum number of counters of all other authors combined.</param>
-/// <param name="OwnTombstones">
+/// <param name="MaxLocal">The maximum number of this peer's counters. <see cref="LocalInsightEviction"/> selects the counters to evict.</param>
+/// <param name="MaxRemote">The maximum number of counters of all other authors combined.</param>
+/// <param name="MaxLocalTombstones">
 /// The maximum number of bullets that this peer can prune permanently. At the limit the peer stops pruning instead of evicting tombstones, so that no pruned
 /// bullet reappears.
 /// </param>
-/// <param name="OthersTombstones">The maximum number of tombstones of all other authors combined.</param>
-/// <param name="PerAuthor">The maximum number of counters, and of tombstones, of any single other author.</param>
-internal sealed record PlaybookLimits(int Own, int Others, int OwnTombstones = 4_096, int OthersTombstones = 2_048, int PerAuthor = 512)
+/// <param name="MaxRemoteTombstones">The maximum number of tombstones of all other authors combined.</param>
+/// <param name="MaxPerAuthor">The maximum number of counters, and of tombstones, of any single other author.</param>
+internal sealed record PlaybookLimits(int MaxLocal, int MaxRemote, int MaxLocalTombstones = 4_096, int MaxRemoteTombstones = 2_048, int MaxPerAuthor = 512)
 {
     /// <summary>The default limits: 512 local counters and 2,048 counters of other authors. The limit per other author equals the local limit.</summary>
     public static PlaybookLimits Default { get; } = new(512, 2_048);
@@ -27,35 +27,35 @@ internal sealed record PlaybookLimits(int Own, int Others, int OwnTombstones = 4
 /// </summary>
 internal sealed class PlaybookState
 {
-    private readonly AuthorPool<InsightRecord> _own;
-    private readonly AuthorPool<InsightRecord> _others;
-    private readonly AuthorPool<TombstoneRecord> _ownTombstones;
-    private readonly AuthorPool<TombstoneRecord> _othersTombstones;
+    private readonly AuthorPool<InsightRecord> _local;
+    private readonly AuthorPool<InsightRecord> _remote;
+    private readonly AuthorPool<TombstoneRecord> _localTombstones;
+    private readonly AuthorPool<TombstoneRecord> _remoteTombstones;
 
     private PlaybookState(
         string self,
-        AuthorPool<InsightRecord> own,
-        AuthorPool<InsightRecord> others,
-        AuthorPool<TombstoneRecord> ownTombstones,
-        AuthorPool<TombstoneRecord> othersTombstones
+        AuthorPool<InsightRecord> local,
+        AuthorPool<InsightRecord> remote,
+        AuthorPool<TombstoneRecord> localTombstones,
+        AuthorPool<TombstoneRecord> remoteTombstones
     )
     {
         Self = self;
-        _own = own;
-        _others = others;
-        _ownTombstones = ownTombstones;
-        _othersTombstones = othersTombstones;
+        _local = local;
+        _remote = remote;
+        _localTombstones = localTombstones;
+        _remoteTombstones = remoteTombstones;
     }
 
     /// <summary>This peer's id.</summary>
     public string Self { get; }
 
     /// <summary>All counters, by descending evidence.</summary>
-    public IReadOnlyList<InsightRecord> Records => field ??= [.. _own.Records.Concat(_others.Records).Order(InsightRecord.MostEvidenceFirst)];
+    public IReadOnlyList<InsightRecord> Records => field ??= [.. _local.Records.Concat(_remote.Records).Order(InsightRecord.MostEvidenceFirst)];
 
     /// <summary>All tombstones, by descending amount of covered evidence.</summary>
     public IReadOnlyList<TombstoneRecord> Tombstones =>
-        field ??= [.. _ownTombstones.Records.Concat(_othersTombstones.Records).Order(TombstoneRecord.MostSeenFirst)];
+        field ??= [.. _localTombstones.Records.Concat(_remoteTombstones.Records).Order(TombstoneRecord.MostCoveredFirst)];
 
     /// <summary>The distinct signed envelopes of the stored records, by descending evidence.</summary>
     public IEnumerable<SignedEnvelope> Envelopes =>
@@ -68,14 +68,14 @@ internal sealed class PlaybookState
     public static PlaybookState Empty(string self, PlaybookLimits limits) =>
         new(
             self,
-            AuthorPool<InsightRecord>.Empty(limits.Own, int.MaxValue, InsightRecord.MostEvidenceFirst),
-            AuthorPool<InsightRecord>.Empty(limits.Others, limits.PerAuthor, InsightRecord.MostEvidenceFirst),
-            AuthorPool<TombstoneRecord>.Empty(limits.OwnTombstones, int.MaxValue, TombstoneRecord.MostSeenFirst),
-            AuthorPool<TombstoneRecord>.Empty(limits.OthersTombstones, limits.PerAuthor, TombstoneRecord.MostSeenFirst)
+            AuthorPool<InsightRecord>.Empty(limits.MaxLocal, int.MaxValue, InsightRecord.MostEvidenceFirst),
+            AuthorPool<InsightRecord>.Empty(limits.MaxRemote, limits.MaxPerAuthor, InsightRecord.MostEvidenceFirst),
+            AuthorPool<TombstoneRecord>.Empty(limits.MaxLocalTombstones, int.MaxValue, TombstoneRecord.MostCoveredFirst),
+            AuthorPool<TombstoneRecord>.Empty(limits.MaxRemoteTombstones, limits.MaxPerAuthor, TombstoneRecord.MostCoveredFirst)
         );
 
     /// <summary>Returns this peer's counters for a bullet, or null if there are none.</summary>
-    public InsightRecord? OwnRecord(string bulletId) => _own.Find(Self, bulletId);
+    public InsightRecord? FindLocalRecord(string bulletId) => _local.Find(Self, bulletId);
 
     /// <summary>Merges a verified envelope. Returns the same instance if nothing changes, and also sets a refusal if the envelope is invalid.</summary>
     public PlaybookState Merge(SignedEnvelope envelope, string taskType, out Refusal? refusal) =>
@@ -84,28 +84,28 @@ internal sealed class PlaybookState
     /// <summary>Merges the records. Returns the same instance if all of them are already known or rank too low for a full pool.</summary>
     public PlaybookState Merge(PlaybookRecords records)
     {
-        var (own, others, ownTombstones, othersTombstones) = (_own, _others, _ownTombstones, _othersTombstones);
+        var (local, remote, localTombstones, remoteTombstones) = (_local, _remote, _localTombstones, _remoteTombstones);
         foreach (var tombstone in records.Tombstones)
         {
-            (ownTombstones, othersTombstones) =
-                tombstone.Author == Self ? (ownTombstones.Merge(tombstone), othersTombstones) : (ownTombstones, othersTombstones.Merge(tombstone));
+            (localTombstones, remoteTombstones) =
+                tombstone.Author == Self ? (localTombstones.Merge(tombstone), remoteTombstones) : (localTombstones, remoteTombstones.Merge(tombstone));
         }
 
         foreach (var record in records.Insights)
         {
-            (own, others) =
+            (local, remote) =
                 record.Author == Self
-                    ? (own.Merge(record, mine => OwnInsights.Last(mine, id => ownTombstones.Find(Self, id))), others)
-                    : (own, others.Merge(record));
+                    ? (local.Merge(record, existing => LocalInsightEviction.SelectRecordToEvict(existing, id => localTombstones.Find(Self, id))), remote)
+                    : (local, remote.Merge(record));
         }
 
         return
-            ReferenceEquals(own, _own)
-            && ReferenceEquals(others, _others)
-            && ReferenceEquals(ownTombstones, _ownTombstones)
-            && ReferenceEquals(othersTombstones, _othersTombstones)
+            ReferenceEquals(local, _local)
+            && ReferenceEquals(remote, _remote)
+            && ReferenceEquals(localTombstones, _localTombstones)
+            && ReferenceEquals(remoteTombstones, _remoteTombstones)
             ? this
-            : new PlaybookState(Self, own, others, ownTombstones, othersTombstones);
+            : new PlaybookState(Self, local, remote, localTombstones, remoteTombstones);
     }
 
     /// <summary>
@@ -115,13 +115,13 @@ internal sealed class PlaybookState
     /// <param name="taskType">The task type.</param>
     /// <param name="reflection">The new insights and the tags of existing bullets.</param>
     /// <param name="trajectoryId">The id of the run that was reflected on, or null if the run has no id.</param>
-    /// <param name="read">The playbook built from this state. Other authors' bullets are signed with the spelling that this playbook shows.</param>
-    public IReadOnlyList<PlaybookDelta> Reflect(string taskType, Reflection reflection, string? trajectoryId, Playbook read)
+    /// <param name="current">The playbook built from this state. Other authors' bullets are signed with the spelling that this playbook shows.</param>
+    public IReadOnlyList<PlaybookDelta> Reflect(string taskType, Reflection reflection, string? trajectoryId, Playbook current)
     {
         var counts = new Dictionary<string, BulletCount>(StringComparer.Ordinal);
         foreach (var insight in reflection.Insights)
         {
-            Count(PlaybookRules.IdOf(taskType, insight.Section, insight.Text), insight.Effect, () =>
+            Count(PlaybookRules.ComputeBulletId(taskType, insight.Section, insight.Text), insight.Effect, () =>
                 new BulletCount { Section = insight.Section, Text = insight.Text }
             );
         }
@@ -129,7 +129,7 @@ internal sealed class PlaybookState
         var known = reflection.Tags.Count == 0 ? [] : Records.Select(record => record.BulletId).ToHashSet(StringComparer.Ordinal);
         foreach (var tag in reflection.Tags)
         {
-            if (known.Contains(tag.BulletId) && read.SpellingOf(tag.BulletId) is (var section, var text))
+            if (known.Contains(tag.BulletId) && current.FindSpelling(tag.BulletId) is (var section, var text))
             {
                 Count(tag.BulletId, tag.Effect, () => new BulletCount { Section = section, Text = text });
             }
@@ -137,16 +137,16 @@ internal sealed class PlaybookState
 
         return [.. counts.Values.Chunk(PlaybookRules.MaxBulletsPerDelta).Select(chunk => new PlaybookDelta { TaskType = taskType, Bullets = { chunk } })];
 
-        void Count(string id, BulletEffect? effect, Func<BulletCount> fresh)
+        void Count(string id, BulletEffect? effect, Func<BulletCount> createCount)
         {
             // An evicted counter resumes from the values in the tombstone. If it restarted at zero, the tombstone would cover the new evidence.
-            var mine = OwnRecord(id)?.Count ?? (_ownTombstones.Find(Self, id)?.Of(Self) is { } covered ? Covered(fresh(), covered) : null);
-            if (counts.ContainsKey(id) || (mine is not null && (effect is null || (trajectoryId is not null && mine.Sources.Contains(trajectoryId)))))
+            var existing = FindLocalRecord(id)?.Count ?? (_localTombstones.Find(Self, id)?.FindListedEvidence(Self) is { } covered ? WithCounts(createCount(), covered) : null);
+            if (counts.ContainsKey(id) || (existing is not null && (effect is null || (trajectoryId is not null && existing.Sources.Contains(trajectoryId)))))
             {
                 return;
             }
 
-            var count = mine?.Clone() ?? fresh();
+            var count = existing?.Clone() ?? createCount();
             count.Helpful = Math.Min(PlaybookRules.MaxCount, count.Helpful + (effect == BulletEffect.Helpful ? 1UL : 0));
             count.Harmful = Math.Min(PlaybookRules.MaxCount, count.Harmful + (effect == BulletEffect.Harmful ? 1UL : 0));
             count.Neutral = Math.Min(PlaybookRules.MaxCount, count.Neutral + (effect == BulletEffect.Neutral ? 1UL : 0));
@@ -163,7 +163,7 @@ internal sealed class PlaybookState
             counts[id] = count;
         }
 
-        static BulletCount Covered(BulletCount count, BulletEvidence evidence)
+        static BulletCount WithCounts(BulletCount count, BulletEvidence evidence)
         {
             (count.Helpful, count.Harmful, count.Neutral) = (evidence.Helpful, evidence.Harmful, evidence.Neutral);
             return count;
@@ -176,23 +176,23 @@ internal sealed class PlaybookState
     /// hidden based on their counters alone.
     /// </summary>
     /// <param name="taskType">The task type.</param>
-    /// <param name="read">The playbook built from this state.</param>
-    public PlaybookDelta? Prune(string taskType, Playbook read)
+    /// <param name="current">The playbook built from this state.</param>
+    public PlaybookDelta? Prune(string taskType, Playbook current)
     {
-        var earned = read.Weights.Earned;
-        var records = Records.Where(record => earned.Of(record.Author) > 0).ToLookup(record => record.BulletId, StringComparer.Ordinal);
-        var room = _ownTombstones.Room;
+        var earned = current.Weights.Earned;
+        var records = Records.Where(record => earned.GetWeight(record.Author) > 0).ToLookup(record => record.BulletId, StringComparer.Ordinal);
+        var remainingCapacity = _localTombstones.RemainingCapacity;
         var delta = new PlaybookDelta { TaskType = taskType };
-        foreach (var id in read.All.Where(bullet => bullet.IsToBePruned).SelectMany(bullet => bullet.Members).Distinct(StringComparer.Ordinal))
+        foreach (var id in current.All.Where(bullet => bullet.IsToBePruned).SelectMany(bullet => bullet.Members).Distinct(StringComparer.Ordinal))
         {
-            var known = _ownTombstones.Find(Self, id);
+            var known = _localTombstones.Find(Self, id);
             if (
                 delta.Tombstones.Count < PlaybookRules.MaxBulletsPerDelta
-                && (known is not null || room > 0)
-                && TombstoneRecord.Covering(id, records[id], Self, known) is { } tombstone
+                && (known is not null || remainingCapacity > 0)
+                && TombstoneRecord.CreateCovering(id, records[id], Self, known) is { } tombstone
             )
             {
-                room -= known is null ? 1 : 0;
+                remainingCapacity -= known is null ? 1 : 0;
                 delta.Tombstones.Add(tombstone);
             }
         }

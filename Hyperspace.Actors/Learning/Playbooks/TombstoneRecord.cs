@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 internal sealed class TombstoneRecord : IBulletRecord
 {
     private readonly FrozenDictionary<string, BulletEvidence> _seen;
-    private readonly BulletEvidence _others;
+    private readonly BulletEvidence _unlistedAuthors;
 
     /// <summary>Creates a record from a validated tombstone.</summary>
     public TombstoneRecord(BulletTombstone tombstone, SignedEnvelope envelope)
@@ -16,8 +16,8 @@ internal sealed class TombstoneRecord : IBulletRecord
         BulletId = tombstone.BulletId;
         Envelope = envelope;
         Author = envelope.Author.ToString();
-        _seen = tombstone.Seen.ToFrozenDictionary(seen => seen.Author, BulletEvidence.Of, StringComparer.Ordinal);
-        _others = tombstone.Others is { } others ? BulletEvidence.Of(others) : default;
+        _seen = tombstone.Seen.ToFrozenDictionary(seen => seen.Author, BulletEvidence.From, StringComparer.Ordinal);
+        _unlistedAuthors = tombstone.Others is { } others ? BulletEvidence.From(others) : default;
     }
 
     /// <inheritdoc/>
@@ -33,11 +33,11 @@ internal sealed class TombstoneRecord : IBulletRecord
     /// A total order that puts tombstones that cover more evidence first. A tombstone only grows, so for the same author and bullet the newer tombstone sorts
     /// first.
     /// </summary>
-    public static IComparer<TombstoneRecord> MostSeenFirst { get; } =
+    public static IComparer<TombstoneRecord> MostCoveredFirst { get; } =
         Comparer<TombstoneRecord>.Create(
             (a, b) =>
             {
-                var order = b.Sum().CompareTo(a.Sum());
+                var order = b.GetTotalCovered().CompareTo(a.GetTotalCovered());
                 order = order != 0 ? order : b.Envelope.Time.CompareTo(a.Envelope.Time);
                 order = order != 0 ? order : string.CompareOrdinal(a.Envelope.Id, b.Envelope.Id);
                 return order != 0 ? order : string.CompareOrdinal(a.BulletId, b.BulletId);
@@ -45,50 +45,50 @@ internal sealed class TombstoneRecord : IBulletRecord
         );
 
     /// <summary>
-    /// Creates a tombstone that covers the given counters and everything that <paramref name="known"/> covers, including counters that have since been evicted.
+    /// Creates a tombstone that covers the given counters and everything that <paramref name="previous"/> covers, including counters that have since been evicted.
     /// Returns null if nothing changes. The tombstone always lists its own author if that author has counters, and never covers less than the previous
     /// tombstone.
     /// </summary>
     /// <param name="bulletId">The bullet's id.</param>
     /// <param name="records">The counters of trusted authors to cover. Only evidence beyond these values will count afterward.</param>
     /// <param name="self">The peer id of the tombstone's author.</param>
-    /// <param name="known">The author's previous tombstone for the bullet, or null if there is none.</param>
-    public static BulletTombstone? Covering(string bulletId, IEnumerable<InsightRecord> records, string self, TombstoneRecord? known)
+    /// <param name="previous">The author's previous tombstone for the bullet, or null if there is none.</param>
+    public static BulletTombstone? CreateCovering(string bulletId, IEnumerable<InsightRecord> records, string self, TombstoneRecord? previous)
     {
-        var seen = new Dictionary<string, BulletEvidence>(known?._seen ?? FrozenDictionary<string, BulletEvidence>.Empty, StringComparer.Ordinal);
-        var grown = false;
+        var seen = new Dictionary<string, BulletEvidence>(previous?._seen ?? FrozenDictionary<string, BulletEvidence>.Empty, StringComparer.Ordinal);
+        var hasGrown = false;
         foreach (var record in records)
         {
-            var before = known?.SeenOf(record.Author) ?? default;
-            if (record.Evidence.Beyond(before).Total > 0)
+            var before = previous?.GetCoveredEvidence(record.Author) ?? default;
+            if (record.Evidence.Subtract(before).Total > 0)
             {
-                grown = true;
+                hasGrown = true;
                 seen[record.Author] = record.Evidence.Max(before);
             }
         }
 
-        if (!grown)
+        if (!hasGrown)
         {
             return null;
         }
 
         // Reserve a slot for this peer, so that no other author has to be removed to make room for it later.
-        var places = PlaybookRules.MaxAuthorsSeen - (seen.ContainsKey(self) ? 0 : 1);
+        var slots = PlaybookRules.MaxAuthorsSeen - (seen.ContainsKey(self) ? 0 : 1);
         var ranked = seen.OrderByDescending(entry => entry.Key == self)
             .ThenByDescending(entry => entry.Value.Total)
             .ThenBy(entry => entry.Key, StringComparer.Ordinal)
             .ToList();
-        var others = ranked.Skip(places).Aggregate(known?._others ?? default, (most, entry) => most.Max(entry.Value));
+        var others = ranked.Skip(slots).Aggregate(previous?._unlistedAuthors ?? default, (max, entry) => max.Max(entry.Value));
         var tombstone = new BulletTombstone { BulletId = bulletId, Others = others.Total > 0 ? others.ToSeen("") : null };
-        tombstone.Seen.AddRange(ranked.Take(places).OrderBy(entry => entry.Key, StringComparer.Ordinal).Select(entry => entry.Value.ToSeen(entry.Key)));
+        tombstone.Seen.AddRange(ranked.Take(slots).OrderBy(entry => entry.Key, StringComparer.Ordinal).Select(entry => entry.Value.ToSeen(entry.Key)));
         return tombstone;
     }
 
     /// <summary>Returns the part of an author's counters that this tombstone covers. Authors that are not listed share one entry.</summary>
-    public BulletEvidence SeenOf(string author) => _seen.TryGetValue(author, out var seen) ? seen : _others;
+    public BulletEvidence GetCoveredEvidence(string author) => _seen.TryGetValue(author, out var seen) ? seen : _unlistedAuthors;
 
     /// <summary>Returns the covered counters of an author, or null if the tombstone does not list the author.</summary>
-    public BulletEvidence? Of(string author) => _seen.TryGetValue(author, out var seen) ? seen : null;
+    public BulletEvidence? FindListedEvidence(string author) => _seen.TryGetValue(author, out var seen) ? seen : null;
 
-    private ulong Sum() => _seen.Values.Aggregate(_others.Total, (sum, seen) => sum + seen.Total);
+    private ulong GetTotalCovered() => _seen.Values.Aggregate(_unlistedAuthors.Total, (sum, seen) => sum + seen.Total);
 }

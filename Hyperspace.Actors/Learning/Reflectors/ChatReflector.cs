@@ -15,13 +15,13 @@ internal sealed class ChatReflector : IRunReflector, IDisposable
     /// <summary>The default timeout for one model call.</summary>
     public static readonly TimeSpan RoundTimeout = TimeSpan.FromSeconds(60);
 
-    private const int MaxConcurrent = 2;
+    private const int MaxConcurrentCalls = 2;
     private const int MaxOutputTokens = 1_024;
 
     private readonly IChatClient _model;
     private readonly TimeProvider _time;
     private readonly TimeSpan _timeout;
-    private readonly SemaphoreSlim _calls = new(MaxConcurrent);
+    private readonly SemaphoreSlim _concurrencyLimiter = new(MaxConcurrentCalls);
 
     /// <summary>Creates a reflector that takes ownership of the chat client.</summary>
     /// <param name="model">The chat client.</param>
@@ -38,68 +38,68 @@ internal sealed class ChatReflector : IRunReflector, IDisposable
     /// <exception cref="ModelAnswerException">The model's first response does not have the requested format.</exception>
     public async Task<Reflection> ReflectAsync(FinishedRun finished, CancellationToken cancellationToken)
     {
-        await _calls.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _concurrencyLimiter.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             return await RefineAsync(finished, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            _calls.Release();
+            _concurrencyLimiter.Release();
         }
     }
 
     public void Dispose()
     {
         _model.Dispose();
-        _calls.Dispose();
+        _concurrencyLimiter.Dispose();
     }
 
     private async Task<Reflection> RefineAsync(FinishedRun finished, CancellationToken cancellationToken)
     {
-        var talk = new List<ChatMessage> { new(ChatRole.System, ReflectionPrompt.Instructions), new(ChatRole.User, ReflectionPrompt.Of(finished)) };
+        var messages = new List<ChatMessage> { new(ChatRole.System, ReflectionPrompt.Instructions), new(ChatRole.User, ReflectionPrompt.FormatRun(finished)) };
         Reflection? last = null;
         for (var round = 1; round <= (finished.Run.IsFailure ? MaxRounds : 1); round++)
         {
-            string answer;
+            string response;
             try
             {
-                answer = await AskAsync(talk, cancellationToken).ConfigureAwait(false);
+                response = await GetResponseAsync(messages, cancellationToken).ConfigureAwait(false);
             }
             catch (Exception e) when (last is not null && !cancellationToken.IsCancellationRequested && e is not OutOfMemoryException)
             {
                 return last; // Fall back to the previous round's result.
             }
 
-            var reflection = ReflectionAnswer.Read(answer, finished, out var reason);
+            var reflection = ReflectionResponseParser.Parse(response, finished, out var reason);
             if (reflection is null)
             {
                 return last ?? throw new ModelAnswerException(reason);
             }
 
-            if (last is not null && last.IsSame(reflection))
+            if (last is not null && last.HasSameContent(reflection))
             {
                 return last;
             }
 
             last = reflection;
-            talk.Add(new ChatMessage(ChatRole.Assistant, answer));
-            talk.Add(new ChatMessage(ChatRole.User, ReflectionPrompt.Refine));
+            messages.Add(new ChatMessage(ChatRole.Assistant, response));
+            messages.Add(new ChatMessage(ChatRole.User, ReflectionPrompt.RefineInstructions));
         }
 
         return last!;
     }
 
-    private async Task<string> AskAsync(List<ChatMessage> talk, CancellationToken cancellationToken)
+    private async Task<string> GetResponseAsync(List<ChatMessage> messages, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(_timeout, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        using var timeoutSource = new CancellationTokenSource(_timeout, _time);
+        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
         var options = new ChatOptions
         {
             Temperature = 0,
             MaxOutputTokens = MaxOutputTokens,
             ResponseFormat = ChatResponseFormat.Json,
         };
-        return (await _model.GetResponseAsync(talk, options, either.Token).ConfigureAwait(false)).Text;
+        return (await _model.GetResponseAsync(messages, options, linkedSource.Token).ConfigureAwait(false)).Text;
     }
 }

@@ -14,22 +14,22 @@ internal sealed class ContrastReflector : IReflector
     public const int MaxRuns = 512;
 
     /// <inheritdoc/>
-    public IReadOnlyList<DerivedBullet> Reflect(IReadOnlyList<KeptTrajectory> runs)
+    public IReadOnlyList<DerivedBullet> Reflect(IReadOnlyList<StoredTrajectory> runs)
     {
-        var compared = Fairly(runs.Where(run => !run.IsFailure)).Concat(Fairly(runs.Where(run => run.IsFailure)));
-        var calls = compared.SelectMany(RunToolCall.Of).ToList();
+        var compared = TakeFairShare(runs.Where(run => !run.IsFailure)).Concat(TakeFairShare(runs.Where(run => run.IsFailure)));
+        var calls = compared.SelectMany(RunToolCall.FromRun).ToList();
         var bullets = new List<DerivedBullet>();
         foreach (var tool in calls.GroupBy(call => call.Tool, StringComparer.Ordinal).OrderBy(group => group.Key, StringComparer.Ordinal))
         {
-            var findings = ParameterContrast.Find(tool.Key, [.. GoodCalls(tool)], [.. BadCalls(tool)]).ToList();
+            var findings = ParameterContrast.Find(tool.Key, [.. GetGoodCalls(tool)], [.. GetBadCalls(tool)]).ToList();
             bullets.AddRange(findings.Select(finding => finding.Bullet));
-            bullets.AddRange(Pitfalls(tool.Key, [.. tool]));
+            bullets.AddRange(DerivePitfalls(tool.Key, [.. tool]));
 
             // A failure that a parameter explains does not count against the tool.
             var explained = findings.SelectMany(finding => finding.Bullet.Context).ToHashSet();
             var judged = tool.Where(call => !explained.Contains(call.Run) || call.Run.IsSuccess).ToList();
             bullets.AddRange(
-                Choices(
+                DeriveChoices(
                     PlaybookSections.Tools,
                     judged,
                     _ => tool.Key,
@@ -40,7 +40,7 @@ internal sealed class ContrastReflector : IReflector
             if (judged.Select(call => call.Provider).Where(provider => provider.Length > 0).Distinct().Count() > 1)
             {
                 bullets.AddRange(
-                    Choices(
+                    DeriveChoices(
                         PlaybookSections.Providers,
                         judged.Where(call => call.Provider.Length > 0),
                         call => call.Provider,
@@ -54,22 +54,22 @@ internal sealed class ContrastReflector : IReflector
         return bullets;
     }
 
-    private static IEnumerable<KeptTrajectory> Fairly(IEnumerable<KeptTrajectory> runs) =>
-        FairShare.Order(runs, KeptTrajectory.BestFirst, run => run.Author).Take(MaxRuns);
+    private static IEnumerable<StoredTrajectory> TakeFairShare(IEnumerable<StoredTrajectory> runs) =>
+        FairShare.Order(runs, StoredTrajectory.BestFirst, run => run.Author).Take(MaxRuns);
 
     /// <summary>
     /// Derives a bullet for each choice of tool or provider. The bullet recommends the choice if any run succeeded with it, and warns against it if all of its
     /// runs failed while other runs succeeded.
     /// </summary>
-    private static IEnumerable<DerivedBullet> Choices(
+    private static IEnumerable<DerivedBullet> DeriveChoices(
         string section,
         IEnumerable<RunToolCall> calls,
-        Func<RunToolCall, string> choiceOf,
+        Func<RunToolCall, string> getChoice,
         Func<bool, string, string> text,
         bool othersSucceeded
     )
     {
-        foreach (var choice in calls.GroupBy(choiceOf, StringComparer.Ordinal).OrderBy(group => group.Key, StringComparer.Ordinal))
+        foreach (var choice in calls.GroupBy(getChoice, StringComparer.Ordinal).OrderBy(group => group.Key, StringComparer.Ordinal))
         {
             var succeeded = choice.Where(call => call.Run.IsSuccess && call.Ok).Select(call => call.Run).ToHashSet();
             var failed = choice.Where(call => call.Run.IsFailure).Select(call => call.Run).ToHashSet();
@@ -85,14 +85,14 @@ internal sealed class ContrastReflector : IReflector
     }
 
     /// <summary>Returns the last successful call of each successful run. Earlier calls may have been trial and error.</summary>
-    private static IEnumerable<RunToolCall> GoodCalls(IEnumerable<RunToolCall> calls) =>
+    private static IEnumerable<RunToolCall> GetGoodCalls(IEnumerable<RunToolCall> calls) =>
         calls.Where(call => call.Run.IsSuccess && call.Ok).GroupBy(call => call.Run.Id, StringComparer.Ordinal).Select(run => run.Last());
 
-    private static IEnumerable<RunToolCall> BadCalls(IEnumerable<RunToolCall> calls) => calls.Where(call => call.Run.IsFailure || !call.Ok);
+    private static IEnumerable<RunToolCall> GetBadCalls(IEnumerable<RunToolCall> calls) => calls.Where(call => call.Run.IsFailure || !call.Ok);
 
-    private static IEnumerable<DerivedBullet> Pitfalls(string tool, IReadOnlyList<RunToolCall> calls)
+    private static IEnumerable<DerivedBullet> DerivePitfalls(string tool, IReadOnlyList<RunToolCall> calls)
     {
-        var fine = calls.Where(call => call.Ok && call.Parameters is not null).ToList();
+        var succeeding = calls.Where(call => call.Ok && call.Parameters is not null).ToList();
         foreach (
             var error in calls
                 .Where(call => call.ErrorCode.Length > 0)
@@ -101,7 +101,7 @@ internal sealed class ContrastReflector : IReflector
         )
         {
             var failing = error.Where(call => call.Parameters is not null).ToList();
-            var condition = failing.Count == error.Count() && fine.Count > 0 ? ConditionOf(failing, fine) : "";
+            var condition = failing.Count == error.Count() && succeeding.Count > 0 ? DescribeFailureCondition(failing, succeeding) : "";
             yield return new DerivedBullet(
                 PlaybookSections.Pitfalls,
                 $"{tool} fails with {error.Key}{condition}.",
@@ -115,11 +115,11 @@ internal sealed class ContrastReflector : IReflector
     /// <summary>
     /// Describes a missing parameter or a parameter value that occurs in all failing calls and in no successful call. Returns an empty string if there is none.
     /// </summary>
-    private static string ConditionOf(IReadOnlyList<RunToolCall> failing, IReadOnlyList<RunToolCall> fine)
+    private static string DescribeFailureCondition(IReadOnlyList<RunToolCall> failing, IReadOnlyList<RunToolCall> succeeding)
     {
-        var absent = fine[0]
+        var absent = succeeding[0]
             .Parameters!.Keys.Order(StringComparer.Ordinal)
-            .FirstOrDefault(key => fine.All(call => call.Parameters!.ContainsKey(key)) && !failing.Any(call => call.Parameters!.ContainsKey(key)));
+            .FirstOrDefault(key => succeeding.All(call => call.Parameters!.ContainsKey(key)) && !failing.Any(call => call.Parameters!.ContainsKey(key)));
         if (absent is not null)
         {
             return $" when {absent} is left out";
@@ -129,7 +129,7 @@ internal sealed class ContrastReflector : IReflector
             .Parameters!.OrderBy(p => p.Key, StringComparer.Ordinal)
             .Where(p =>
                 failing.All(call => call.Parameters!.GetValueOrDefault(p.Key) == p.Value)
-                && !fine.Any(call => call.Parameters!.GetValueOrDefault(p.Key) == p.Value)
+                && !succeeding.Any(call => call.Parameters!.GetValueOrDefault(p.Key) == p.Value)
             )
             .Select(p => $" when {p.Key}={p.Value}")
             .FirstOrDefault();

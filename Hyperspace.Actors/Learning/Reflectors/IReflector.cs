@@ -11,9 +11,9 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 internal sealed record DerivedBullet(
     string Section,
     string Text,
-    IReadOnlyCollection<KeptTrajectory> Helpful,
-    IReadOnlyCollection<KeptTrajectory> Harmful,
-    IReadOnlyCollection<KeptTrajectory> Context
+    IReadOnlyCollection<StoredTrajectory> Helpful,
+    IReadOnlyCollection<StoredTrajectory> Harmful,
+    IReadOnlyCollection<StoredTrajectory> Context
 );
 
 /// <summary>
@@ -24,5 +24,5 @@ internal interface IReflector
 {
     /// <summary>Derives the bullets of one task type.</summary>
     /// <param name="runs">All stored runs of the task type, best first.</param>
-    IReadOnlyList<DerivedBullet> Reflect(IReadOnlyList<KeptTrajectory> runs);
+    IReadOnlyList<DerivedBullet> Reflect(IReadOnlyList<StoredTrajectory> runs);
 }

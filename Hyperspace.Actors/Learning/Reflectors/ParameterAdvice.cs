@@ -28,7 +28,7 @@ public sealed partial record ParameterAdvice(string Tool, string Key, string? Js
     /// <summary>Parses a string produced by <see cref="ToText"/>. Returns null for any other string.</summary>
     public static ParameterAdvice? TryParse(string text)
     {
-        var match = Form().Match(text);
+        var match = AdvicePattern().Match(text);
         return match.Success
             ? new ParameterAdvice(
                 match.Groups["tool"].Value,
@@ -43,5 +43,5 @@ public sealed partial record ParameterAdvice(string Tool, string Key, string? Js
             + "|without (?<without>[A-Za-z0-9_.-]{1,64}));",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant
     )]
-    private static partial Regex Form();
+    private static partial Regex AdvicePattern();
 }

@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 internal static class ParameterContrast
 {
     private const int MaxFailedValues = 3;
-    private const int NearUniqueFrom = 4;
+    private const int MinSamplesForUniqueness = 4;
 
     /// <summary>A parameter that affected the outcome, with the failures that it explains.</summary>
     public sealed record Finding(ParameterAdvice Advice, DerivedBullet Bullet);
@@ -26,8 +26,8 @@ internal static class ParameterContrast
 
         foreach (var key in good.Concat(bad).SelectMany(call => call.Parameters!.Keys).Distinct().Order(StringComparer.Ordinal))
         {
-            var goodRuns = RunsByValue(good, key);
-            var badRuns = RunsByValue(bad, key);
+            var goodRuns = GroupRunsByValue(good, key);
+            var badRuns = GroupRunsByValue(bad, key);
             if (!IsNearUnique(good, bad, key) && Contrast(tool, key, goodRuns, badRuns) is { } finding)
             {
                 yield return finding;
@@ -35,7 +35,7 @@ internal static class ParameterContrast
         }
     }
 
-    private static Finding? Contrast(string tool, string key, Dictionary<string, HashSet<KeptTrajectory>> good, Dictionary<string, HashSet<KeptTrajectory>> bad)
+    private static Finding? Contrast(string tool, string key, Dictionary<string, HashSet<StoredTrajectory>> good, Dictionary<string, HashSet<StoredTrajectory>> bad)
     {
         int Good(string value) => good.GetValueOrDefault(value)?.Count ?? 0;
         int Bad(string value) => bad.GetValueOrDefault(value)?.Count ?? 0;
@@ -67,9 +67,9 @@ internal static class ParameterContrast
     }
 
     /// <summary>Groups runs by the value of a parameter. An omitted parameter is represented by the empty string, which is never a valid JSON value.</summary>
-    private static Dictionary<string, HashSet<KeptTrajectory>> RunsByValue(IEnumerable<RunToolCall> calls, string key)
+    private static Dictionary<string, HashSet<StoredTrajectory>> GroupRunsByValue(IEnumerable<RunToolCall> calls, string key)
     {
-        var runs = new Dictionary<string, HashSet<KeptTrajectory>>(StringComparer.Ordinal);
+        var runs = new Dictionary<string, HashSet<StoredTrajectory>>(StringComparer.Ordinal);
         foreach (var call in calls)
         {
             var value = call.Parameters!.GetValueOrDefault(key, "");
@@ -83,6 +83,6 @@ internal static class ParameterContrast
     private static bool IsNearUnique(IReadOnlyList<RunToolCall> good, IReadOnlyList<RunToolCall> bad, string key)
     {
         var values = good.Concat(bad).Select(call => call.Parameters!.GetValueOrDefault(key)).Where(value => value is not null).ToList();
-        return values.Count >= NearUniqueFrom && values.Distinct().Count() * 2 > values.Count;
+        return values.Count >= MinSamplesForUniqueness && values.Distinct().Count() * 2 > values.Count;
     }
 }

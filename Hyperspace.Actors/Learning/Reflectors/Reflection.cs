@@ -20,7 +20,7 @@ internal sealed record BulletTag(string BulletId, BulletEffect Effect);
 
 /// <summary>A one-sentence lesson from a reflection.</summary>
 /// <param name="Section">The playbook section for the insight.</param>
-/// <param name="Text">The sentence, which must satisfy <see cref="PlaybookRules.IsText"/>.</param>
+/// <param name="Text">The sentence, which must satisfy <see cref="PlaybookRules.IsValidText"/>.</param>
 /// <param name="Effect">The effect implied by the run's outcome, or null if the insight is only a proposal.</param>
 internal sealed record Insight(string Section, string Text, BulletEffect? Effect);
 
@@ -28,8 +28,8 @@ internal sealed record Insight(string Section, string Text, BulletEffect? Effect
 internal sealed record Reflection(IReadOnlyList<BulletTag> Tags, IReadOnlyList<Insight> Insights)
 {
     /// <summary>A reflection with no tags and no insights.</summary>
-    public static Reflection None { get; } = new([], []);
+    public static Reflection Empty { get; } = new([], []);
 
     /// <summary>Returns true if both reflections have the same tags and insights in the same order.</summary>
-    public bool IsSame(Reflection other) => Tags.SequenceEqual(other.Tags) && Insights.SequenceEqual(other.Insights);
+    public bool HasSameContent(Reflection other) => Tags.SequenceEqual(other.Tags) && Insights.SequenceEqual(other.Insights);
 }

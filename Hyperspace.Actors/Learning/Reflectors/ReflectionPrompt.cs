@@ -14,7 +14,7 @@ internal static class ReflectionPrompt
     public const int MaxSteps = 16;
 
     /// <summary>The maximum number of characters of each text field in the prompt.</summary>
-    public const int MaxText = 1_200;
+    public const int MaxTextLength = 1_200;
 
     /// <summary>The maximum number of bullets in the prompt. The highest-ranked bullets are included, and the model does not rate the rest.</summary>
     public const int MaxBullets = 32;
@@ -32,33 +32,33 @@ internal static class ReflectionPrompt
         """;
 
     /// <summary>The follow-up prompt for a failed run, which asks the model to review its previous response.</summary>
-    public const string Refine = """
+    public const string RefineInstructions = """
         The run failed. Check your response against the run's steps. Did you identify the actual cause of the failure, and would your advice have prevented it?
         Respond with the complete, improved JSON object. If there is nothing to improve, return it unchanged.
         """;
 
     /// <summary>Formats the run as the user message of the prompt.</summary>
-    public static string Of(FinishedRun finished)
+    public static string FormatRun(FinishedRun finished)
     {
         var run = finished.Run.Parse();
         var json = new JsonObject
         {
             ["taskType"] = finished.TaskType,
-            ["task"] = Text(run.Input),
-            ["steps"] = new JsonArray([.. run.Steps.TakeLast(MaxSteps).Select(step => (JsonNode)StepOf(step))]),
-            ["output"] = Text(run.Output),
+            ["task"] = RedactAndTruncate(run.Input),
+            ["steps"] = new JsonArray([.. run.Steps.TakeLast(MaxSteps).Select(step => (JsonNode)FormatStep(step))]),
+            ["output"] = RedactAndTruncate(run.Output),
             ["reward"] = run.Reward,
             ["bullets"] = new JsonArray([
                 .. finished
-                    .Used.Take(MaxBullets)
+                    .UsedBullets.Take(MaxBullets)
                     .Select(
                         (bullet, i) =>
                             (JsonNode)
                                 new JsonObject
                                 {
-                                    ["bullet"] = Label(i),
+                                    ["bullet"] = GetLabel(i),
                                     ["section"] = bullet.Section,
-                                    ["text"] = Text(bullet.Text),
+                                    ["text"] = RedactAndTruncate(bullet.Text),
                                 }
                     ),
             ]),
@@ -69,23 +69,23 @@ internal static class ReflectionPrompt
     }
 
     /// <summary>Returns the short label that identifies a bullet in the prompt. Models often make mistakes when they copy the full id.</summary>
-    public static string Label(int index) => $"b{index + 1}";
+    public static string GetLabel(int index) => $"b{index + 1}";
 
-    private static JsonObject StepOf(TrajectoryStep step) =>
+    private static JsonObject FormatStep(TrajectoryStep step) =>
         new()
         {
-            ["kind"] = Text(step.Kind),
-            ["name"] = Text(step.Name),
-            ["thought"] = Text(step.Thought),
-            ["input"] = Text(step.Input),
-            ["output"] = Text(step.Output),
+            ["kind"] = RedactAndTruncate(step.Kind),
+            ["name"] = RedactAndTruncate(step.Name),
+            ["thought"] = RedactAndTruncate(step.Thought),
+            ["input"] = RedactAndTruncate(step.Input),
+            ["output"] = RedactAndTruncate(step.Output),
             ["ok"] = step.Ok,
-            ["error"] = Text(step.Error),
+            ["error"] = RedactAndTruncate(step.Error),
         };
 
     // Runs are redacted before signing, but an older version may have recognized fewer kinds of secret, so redact again.
-    private static string Text(string text) => Cut(Redaction.Apply(text));
+    private static string RedactAndTruncate(string text) => Truncate(Redaction.Apply(text));
 
-    private static string Cut(string text) =>
-        text.Length <= MaxText ? text : string.Concat(text.AsSpan(0, char.IsHighSurrogate(text[MaxText - 1]) ? MaxText - 1 : MaxText), "…");
+    private static string Truncate(string text) =>
+        text.Length <= MaxTextLength ? text : string.Concat(text.AsSpan(0, char.IsHighSurrogate(text[MaxTextLength - 1]) ? MaxTextLength - 1 : MaxTextLength), "…");
 }

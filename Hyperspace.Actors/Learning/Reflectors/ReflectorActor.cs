@@ -13,26 +13,26 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 internal sealed class ReflectorActor : HandlerActor
 {
     /// <summary>The maximum number of queued runs.</summary>
-    public const int MaxWaiting = 16;
+    public const int MaxQueueLength = 16;
 
     private readonly IRunReflector _reflector;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly Queue<Waiting> _waiting = new();
+    private readonly Queue<QueuedRun> _queue = new();
     private readonly CancellationTokenSource _stopped = new();
-    private Waiting? _reflecting;
-    private long _notReflected;
+    private QueuedRun? _current;
+    private long _skippedCount;
 
     public ReflectorActor(IRunReflector reflector)
     {
         _reflector = reflector;
-        Receive<FinishedRun>(OnFinished);
-        Receive<Done>(OnDone);
+        Receive<FinishedRun>(OnRunFinished);
+        Receive<ReflectionFinished>(OnReflectionFinished);
         Receive<StopEntity>(_ =>
         {
-            IEnumerable<Waiting> left = _reflecting is null ? _waiting : _waiting.Prepend(_reflecting);
-            foreach (var run in left)
+            IEnumerable<QueuedRun> remaining = _current is null ? _queue : _queue.Prepend(_current);
+            foreach (var run in remaining)
             {
-                Answer(run, null);
+                Reply(run, null);
             }
 
             Context.Stop(Self);
@@ -45,60 +45,60 @@ internal sealed class ReflectorActor : HandlerActor
         _stopped.Dispose();
     }
 
-    private void OnFinished(FinishedRun finished)
+    private void OnRunFinished(FinishedRun finished)
     {
-        _waiting.Enqueue(new Waiting(finished, Sender));
-        if (_waiting.Count > MaxWaiting)
+        _queue.Enqueue(new QueuedRun(finished, Sender));
+        if (_queue.Count > MaxQueueLength)
         {
-            Answer(_waiting.Dequeue(), null);
-            _notReflected++;
-            if (long.IsPow2(_notReflected))
+            Reply(_queue.Dequeue(), null);
+            _skippedCount++;
+            if (long.IsPow2(_skippedCount))
             {
-                _log.Warning("Reflection queue overflow for task type {0}: the reflector is too slow, and {1} runs so far were rated by their outcome alone.", finished.TaskType, _notReflected);
+                _log.Warning("Reflection queue overflow for task type {0}: the reflector is too slow, and {1} runs so far were rated by their outcome alone.", finished.TaskType, _skippedCount);
             }
         }
 
-        Next();
+        StartNext();
     }
 
-    private void Next()
+    private void StartNext()
     {
-        if (_reflecting is null && _waiting.TryDequeue(out _reflecting))
+        if (_current is null && _queue.TryDequeue(out _current))
         {
-            ReflectAsync(_reflecting.Run).PipeTo(Self, Self);
+            ReflectAsync(_current.Run).PipeTo(Self, Self);
         }
     }
 
-    private async Task<Done> ReflectAsync(FinishedRun finished)
+    private async Task<ReflectionFinished> ReflectAsync(FinishedRun finished)
     {
         var stopped = _stopped.Token;
         try
         {
-            return new Done(await Task.Run(() => _reflector.ReflectAsync(finished, stopped), stopped).ConfigureAwait(false), null);
+            return new ReflectionFinished(await Task.Run(() => _reflector.ReflectAsync(finished, stopped), stopped).ConfigureAwait(false), null);
         }
         catch (Exception e)
         {
             // Catch everything: a model can fail in unforeseen ways, and no failure may prevent a run from crediting its bullets.
-            return new Done(null, ModelHttp.ReasonOf(e));
+            return new ReflectionFinished(null, ModelHttp.ReasonOf(e));
         }
     }
 
-    private void OnDone(Done done)
+    private void OnReflectionFinished(ReflectionFinished done)
     {
         if (done.Failure is not null)
         {
-            _log.Warning("Model reflection failed for a run of task type {0}: {1}. The run was rated by its outcome alone.", _reflecting!.Run.TaskType, done.Failure);
+            _log.Warning("Model reflection failed for a run of task type {0}: {1}. The run was rated by its outcome alone.", _current!.Run.TaskType, done.Failure);
         }
 
-        Answer(_reflecting!, done.Reflection);
-        _reflecting = null;
-        Next();
+        Reply(_current!, done.Reflection);
+        _current = null;
+        StartNext();
     }
 
-    private static void Answer(Waiting waiting, Reflection? reflection) =>
-        waiting.ReplyTo.Tell(new PlaybookMessages.Reflected(reflection ?? OutcomeReflector.Reflect(waiting.Run), waiting.Run.Run.Id));
+    private static void Reply(QueuedRun queued, Reflection? reflection) =>
+        queued.ReplyTo.Tell(new PlaybookMessages.ReflectionCompleted(reflection ?? OutcomeReflector.Reflect(queued.Run), queued.Run.Run.Id));
 
-    private sealed record Waiting(FinishedRun Run, IActorRef ReplyTo);
+    private sealed record QueuedRun(FinishedRun Run, IActorRef ReplyTo);
 
-    private sealed record Done(Reflection? Reflection, string? Failure);
+    private sealed record ReflectionFinished(Reflection? Reflection, string? Failure);
 }

@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 /// <param name="Ok">Whether the step succeeded.</param>
 /// <param name="ErrorCode">The stable error code at the start of the error message, or an empty string.</param>
 /// <param name="Parameters">The short scalar parameters by name, with values as JSON, or null if the input is not a JSON object.</param>
-internal sealed partial record RunToolCall(KeptTrajectory Run, ToolId Id, bool Ok, string ErrorCode, IReadOnlyDictionary<string, string>? Parameters)
+internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool Ok, string ErrorCode, IReadOnlyDictionary<string, string>? Parameters)
 {
     /// <summary>The maximum number of calls that are evaluated per run. The last calls are used, because they led to the outcome.</summary>
     public const int MaxCalls = 32;
@@ -29,18 +29,18 @@ internal sealed partial record RunToolCall(KeptTrajectory Run, ToolId Id, bool O
     public string Provider { get; } = Id.Value[..Math.Max(0, Id.Value.LastIndexOf('/'))];
 
     /// <summary>Returns the tool calls of a run. Steps whose names are not valid tool ids are skipped, because bullets quote these names.</summary>
-    public static IEnumerable<RunToolCall> Of(KeptTrajectory run) =>
+    public static IEnumerable<RunToolCall> FromRun(StoredTrajectory run) =>
         from step in run.Parse().Steps.Where(step => step.Kind.Equals("tool", StringComparison.OrdinalIgnoreCase)).TakeLast(MaxCalls)
         where ToolName().IsMatch(step.Name)
-        select new RunToolCall(run, new ToolId(step.Name), step.Ok, step.Ok ? "" : CodeOf(step), ParametersOf(step.Input, run));
+        select new RunToolCall(run, new ToolId(step.Name), step.Ok, step.Ok ? "" : GetErrorCode(step), ExtractParameters(step.Input, run));
 
-    private static string CodeOf(TrajectoryStep step) => LeadingCode().Match(step.Error).Groups[1].Value;
+    private static string GetErrorCode(TrajectoryStep step) => LeadingCode().Match(step.Error).Groups[1].Value;
 
     /// <summary>
     /// Extracts the short scalar parameters that do not come from the task's input. Run-specific values, such as sentences, long strings and words from the
     /// task, reveal nothing about how to call the tool.
     /// </summary>
-    private static Dictionary<string, string>? ParametersOf(string input, KeptTrajectory run)
+    private static Dictionary<string, string>? ExtractParameters(string input, StoredTrajectory run)
     {
         if (input.Length > MaxParsedLength)
         {
@@ -65,12 +65,12 @@ internal sealed partial record RunToolCall(KeptTrajectory Run, ToolId Id, bool O
         }
     }
 
-    private static bool IsSetting(JsonElement value, KeptTrajectory run) =>
+    private static bool IsSetting(JsonElement value, StoredTrajectory run) =>
         value.ValueKind switch
         {
             JsonValueKind.True or JsonValueKind.False => true,
             JsonValueKind.Number => value.GetRawText().Length <= MaxValueLength,
-            JsonValueKind.String => SettingValue().IsMatch(value.GetString()!) && !Terms.HashesOf(Terms.Of(value.GetString())).Any(run.Terms.Contains),
+            JsonValueKind.String => SettingValue().IsMatch(value.GetString()!) && !InputTerms.ComputeHashes(InputTerms.Extract(value.GetString())).Any(run.Terms.Contains),
             _ => false,
         };
 

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 internal static class TrajectoryReference
 {
     /// <summary>Returns the trajectory id if the execution is an id or a JSON object with a <c>trajectoryId</c> property. Returns null for free text.</summary>
-    public static string? In(string? execution)
+    public static string? FindId(string? execution)
     {
         if (execution is null || TrajectoryRules.IsTrajectoryId(execution))
         {

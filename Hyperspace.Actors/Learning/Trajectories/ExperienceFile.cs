@@ -10,11 +10,11 @@ internal static class ExperienceFile
     /// <summary>The file name in the data directory.</summary>
     public const string FileName = "learning.db";
 
-    /// <summary>The SQL ORDER BY expression that matches <see cref="KeptTrajectory.BestFirst"/>.</summary>
-    public const string BestFirst = "reward DESC, wall_ms DESC, counter DESC, id";
+    /// <summary>The SQL ORDER BY expression that matches <see cref="StoredTrajectory.BestFirst"/>.</summary>
+    public const string BestFirstOrderBy = "reward DESC, wall_ms DESC, counter DESC, id";
 
     /// <summary>The current schema version. This build also reads earlier versions.</summary>
-    public const int Version = 1;
+    public const int SchemaVersion = 1;
 
     // The searchable columns are stored separately from the envelopes and are clustered by task type.
     private const string Schema = """
@@ -31,7 +31,7 @@ internal static class ExperienceFile
         """;
 
     // Tables that were added later. Older versions ignore them.
-    private const string Additions = """
+    private const string SchemaAdditions = """
         CREATE TABLE IF NOT EXISTS unfinished (
           number INTEGER PRIMARY KEY, task_type INTEGER NOT NULL, id BLOB NOT NULL, context TEXT, session TEXT,
           UNIQUE (task_type, id));
@@ -41,7 +41,7 @@ internal static class ExperienceFile
         """;
 
     // The session column was added after its table, so existing files may lack it.
-    private const string HasSession = "SELECT count(*) FROM pragma_table_info('unfinished') WHERE name = 'session'";
+    private const string HasSessionColumnQuery = "SELECT count(*) FROM pragma_table_info('unfinished') WHERE name = 'session'";
 
     /// <summary>The tables that are mirrored to the peer's database, if the peer has one. All tables are mirrored.</summary>
     public static SharedStore Shared { get; } =
@@ -49,32 +49,32 @@ internal static class ExperienceFile
             FileName,
             path =>
             {
-                Prepare(path);
-                return OpenToWrite(path);
+                EnsureCreated(path);
+                return OpenWrite(path);
             },
             ["task_types", "authors", "runs", "envelopes", "bodies", "unfinished", "attempts"]
         );
 
     /// <summary>Creates the file if it does not exist. Only the file's owner can read it.</summary>
     /// <exception cref="InvalidDataException">The file has a newer schema version.</exception>
-    public static void Prepare(string path)
+    public static void EnsureCreated(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         SqliteJournals.KeepPrivate(path);
-        using var connection = OpenToWrite(path);
+        using var connection = OpenWrite(path);
         using var version = connection.Command("PRAGMA user_version");
         switch ((long)version.ExecuteScalar()!)
         {
             case 0:
-                connection.Execute($"PRAGMA journal_mode=WAL; BEGIN IMMEDIATE; {Schema} PRAGMA user_version = {Version}; COMMIT");
+                connection.Execute($"PRAGMA journal_mode=WAL; BEGIN IMMEDIATE; {Schema} PRAGMA user_version = {SchemaVersion}; COMMIT");
                 break;
-            case > Version:
+            case > SchemaVersion:
                 throw new InvalidDataException($"{FileName} was written by a newer version of Hyperspace. Use that version or a different data directory.");
         }
 
-        using var add = connection.Command(Additions);
+        using var add = connection.Command(SchemaAdditions);
         add.ExecuteNonQuery();
-        using var has = connection.Command(HasSession);
+        using var has = connection.Command(HasSessionColumnQuery);
         if ((long)has.ExecuteScalar()! == 0)
         {
             using var session = connection.Command("ALTER TABLE unfinished ADD COLUMN session TEXT");
@@ -83,27 +83,27 @@ internal static class ExperienceFile
     }
 
     /// <summary>Opens the connection for the single writer.</summary>
-    public static SqliteConnection OpenToWrite(string path) =>
+    public static SqliteConnection OpenWrite(string path) =>
         Open(
             new SqliteConnectionStringBuilder { DataSource = path, Pooling = false },
             "PRAGMA synchronous=NORMAL; PRAGMA busy_timeout=30000; PRAGMA cache_size=-32768; PRAGMA temp_store=MEMORY"
         );
 
     /// <summary>Opens a read-only connection.</summary>
-    public static SqliteConnection OpenToRead(string path) => Open(ReadOnly(path), "PRAGMA busy_timeout=30000; PRAGMA temp_store=MEMORY");
+    public static SqliteConnection OpenRead(string path) => Open(ReadOnly(path), "PRAGMA busy_timeout=30000; PRAGMA temp_store=MEMORY");
 
     /// <summary>Closes the pooled reader connections, so that the file can be deleted.</summary>
-    public static void Release(string path)
+    public static void ClearConnectionPool(string path)
     {
         using var pooled = new SqliteConnection(ReadOnly(path).ToString());
         SqliteConnection.ClearPool(pooled);
     }
 
-    /// <summary>Returns the row numbers of the task type's authors that satisfy <paramref name="isProven"/>, as a JSON array for <c>json_each</c>.</summary>
-    public static string Proven(SqliteConnection connection, SqliteTransaction? transaction, long taskType, Func<string, bool>? isProven)
+    /// <summary>Returns the row numbers of the task type's authors that satisfy <paramref name="isTrusted"/>, as a JSON array for <c>json_each</c>.</summary>
+    public static string GetTrustedAuthorsJson(SqliteConnection connection, SqliteTransaction? transaction, long taskType, Func<string, bool>? isTrusted)
     {
         var numbers = new List<long>();
-        if (isProven is not null)
+        if (isTrusted is not null)
         {
             using var authors = connection.Command(
                 "SELECT number, name FROM authors WHERE number IN (SELECT author FROM runs WHERE task_type = $type AND own = 0)",
@@ -113,7 +113,7 @@ internal static class ExperienceFile
             using var rows = authors.ExecuteReader();
             while (rows.Read())
             {
-                if (isProven(rows.GetString(1)))
+                if (isTrusted(rows.GetString(1)))
                 {
                     numbers.Add(rows.GetInt64(0));
                 }

@@ -17,33 +17,33 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal sealed class ExperienceStore : IExperienceStore
 {
-    private const int MaxWaiting = 8_192;
-    private const long MaxWaitingBytes = 64L << 20;
-    private const int MaxBatch = 1_024;
+    private const int MaxQueuedWrites = 8_192;
+    private const long MaxQueuedBytes = 64L << 20;
+    private const int MaxBatchSize = 1_024;
     private const int MaxReaders = 4;
 
-    private readonly Channel<Write> _writes = Channel.CreateBounded<Write>(new BoundedChannelOptions(MaxWaiting) { SingleReader = true });
+    private readonly Channel<PendingWrite> _writes = Channel.CreateBounded<PendingWrite>(new BoundedChannelOptions(MaxQueuedWrites) { SingleReader = true });
     private readonly SemaphoreSlim _readers = new(MaxReaders);
     private readonly string _path;
     private readonly int _recordsPerAuthor;
-    private readonly Func<string, bool>? _isProven;
+    private readonly Func<string, bool>? _isTrusted;
     private readonly ILogger _log;
-    private readonly Func<ExperienceWriter> _open;
-    private readonly Task _writing;
-    private readonly RowWriter? _shared;
+    private readonly Func<ExperienceWriter> _openWriter;
+    private readonly Task _writeLoop;
+    private readonly RowWriter? _mirror;
 
     // Null after a failed rollback. The next batch opens a new writer.
     private volatile ExperienceWriter? _writer;
 
-    private long _waitingBytes;
+    private long _queuedBytes;
 
     /// <summary>Opens or creates the file in the data directory.</summary>
     /// <param name="dataDirectory">The directory that contains the file.</param>
     /// <param name="self">This peer's id.</param>
     /// <param name="limits">The storage limits.</param>
     /// <param name="log">The logger for write failures.</param>
-    /// <param name="isProven">A predicate that returns whether an author is currently trusted, or null to treat all authors equally.</param>
-    /// <param name="share">
+    /// <param name="isTrusted">A predicate that returns whether an author is currently trusted, or null to treat all authors equally.</param>
+    /// <param name="createMirror">
     /// A factory for the writer that mirrors <see cref="ExperienceFile.Shared"/> to the database, or null if the peer has only the local file.
     /// </param>
     public ExperienceStore(
@@ -51,37 +51,37 @@ internal sealed class ExperienceStore : IExperienceStore
         string self,
         ExperienceLimits limits,
         ILogger log,
-        Func<string, bool>? isProven = null,
-        Func<RowWriter>? share = null
+        Func<string, bool>? isTrusted = null,
+        Func<RowWriter>? createMirror = null
     )
     {
         _path = Path.Combine(dataDirectory, ExperienceFile.FileName);
         _recordsPerAuthor = limits.MaxRecordsPerAuthor;
-        _isProven = isProven;
+        _isTrusted = isTrusted;
         _log = log;
-        ExperienceFile.Prepare(_path);
-        _shared = share?.Invoke();
-        _open = () =>
+        ExperienceFile.EnsureCreated(_path);
+        _mirror = createMirror?.Invoke();
+        _openWriter = () =>
         {
-            var file = ExperienceFile.OpenToWrite(_path);
-            _shared?.Capture(file);
-            return new ExperienceWriter(file, self, limits, isProven);
+            var file = ExperienceFile.OpenWrite(_path);
+            _mirror?.Capture(file);
+            return new ExperienceWriter(file, self, limits, isTrusted);
         };
-        _writer = _open();
-        _shared?.ReplayLateRecords(Replay);
-        _writing = Task.Factory.StartNew(WriteAll, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        _writer = _openWriter();
+        _mirror?.ReplayLateRecords(ReplayLegacyRuns);
+        _writeLoop = Task.Factory.StartNew(RunWriteLoop, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
-    private sealed record Write(int Bytes, Func<ExperienceWriter, bool> Do, TaskCompletionSource<KeepOutcome> Done);
+    private sealed record PendingWrite(int Bytes, Func<ExperienceWriter, bool> Execute, TaskCompletionSource<RunWriteResult> Completion);
 
-    public Task<KeepOutcome> KeepAsync(string taskType, SignedEnvelope envelope, KeptTrajectory run, RunBody? body = null) =>
+    public Task<RunWriteResult> AddAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunBody? body = null) =>
         EnqueueAsync(envelope.Bytes.Length + (body?.Bytes.Length ?? 0), writer => writer.Add(taskType, envelope, run, body));
 
-    public async Task<KeepOutcome> RecordAsync(string taskType, SignedEnvelope envelope, KeptTrajectory run, RunOrigin origin, RunBody? body)
+    public async Task<RunWriteResult> RecordAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunOrigin origin, RunBody? body)
     {
         var outcome = await EnqueueAsync(envelope.Bytes.Length + (body?.Bytes.Length ?? 0), writer => writer.Record(taskType, envelope, run, origin, body))
             .ConfigureAwait(false);
-        if (outcome is not (KeepOutcome.Kept or KeepOutcome.Known) || _shared is null)
+        if (outcome is not (RunWriteResult.Stored or RunWriteResult.AlreadyExists) || _mirror is null)
         {
             return outcome;
         }
@@ -89,19 +89,19 @@ internal sealed class ExperienceStore : IExperienceStore
         try
         {
             // Save even if the run already exists, because the first attempt to save it may have failed.
-            await _shared.SaveAsync().ConfigureAwait(false);
+            await _mirror.SaveAsync().ConfigureAwait(false);
             return outcome;
         }
         catch (DatabaseException e)
         {
             _log.LogError("Failed to save a recorded run to the database. The run may be lost if this process crashes: {Reason}", e.Message);
-            return KeepOutcome.Failed;
+            return RunWriteResult.Failed;
         }
     }
 
-    public Task<KeepOutcome> FinishAsync(string taskType, string id) => EnqueueAsync(0, writer => writer.Finish(taskType, id));
+    public Task<RunWriteResult> FinishAsync(string taskType, string id) => EnqueueAsync(0, writer => writer.Finish(taskType, id));
 
-    public Task<IReadOnlyList<UnfinishedRun>> UnfinishedAsync(string taskType) =>
+    public Task<IReadOnlyList<UnfinishedRun>> GetUnfinishedAsync(string taskType) =>
         ReadAsync<IReadOnlyList<UnfinishedRun>>(file =>
         {
             using var command = file.Command(
@@ -117,7 +117,7 @@ internal sealed class ExperienceStore : IExperienceStore
             {
                 found.Add(
                     new UnfinishedRun(
-                        Envelope(rows),
+                        ReadEnvelope(rows),
                         new RunOrigin(rows.IsDBNull(2) ? null : rows.GetString(2), rows.IsDBNull(3) ? null : new SessionId(rows.GetString(3)))
                     )
                 );
@@ -126,7 +126,7 @@ internal sealed class ExperienceStore : IExperienceStore
             return found;
         });
 
-    public Task<IReadOnlyList<string>> UnfinishedTaskTypesAsync() =>
+    public Task<IReadOnlyList<string>> GetUnfinishedTaskTypesAsync() =>
         ReadAsync<IReadOnlyList<string>>(file =>
         {
             using var command = file.Command("SELECT name FROM task_types WHERE number IN (SELECT task_type FROM unfinished) ORDER BY name");
@@ -140,7 +140,7 @@ internal sealed class ExperienceStore : IExperienceStore
             return names;
         });
 
-    public Task<GoalAttempts> AttemptsAsync(string taskType) =>
+    public Task<GoalAttempts> GetAttemptsAsync(string taskType) =>
         ReadAsync(file =>
         {
             using var command = file.Command(
@@ -153,7 +153,7 @@ internal sealed class ExperienceStore : IExperienceStore
                 ("$most", GoalAttempts.MaxGoals)
             );
             using var rows = command.ExecuteReader();
-            var attempts = GoalAttempts.None;
+            var attempts = GoalAttempts.Empty;
             while (rows.Read())
             {
                 attempts = attempts.With(Convert.ToHexStringLower((byte[])rows.GetValue(0)), new Attempts((uint)rows.GetInt64(1), (uint)rows.GetInt64(2)));
@@ -162,13 +162,13 @@ internal sealed class ExperienceStore : IExperienceStore
             return attempts;
         });
 
-    public async Task<bool> KeepBodyAsync(RunBody body) =>
-        await EnqueueAsync(body.Bytes.Length, writer => writer.AddBody(body)).ConfigureAwait(false) == KeepOutcome.Kept;
+    public async Task<bool> AddBodyAsync(RunBody body) =>
+        await EnqueueAsync(body.Bytes.Length, writer => writer.AddBody(body)).ConfigureAwait(false) == RunWriteResult.Stored;
 
     public Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits) =>
         ReadAsync(file =>
         {
-            if (NumberOf(file, taskType) is not { } number)
+            if (FindTaskTypeNumber(file, taskType) is not { } number)
             {
                 return [];
             }
@@ -180,46 +180,46 @@ internal sealed class ExperienceStore : IExperienceStore
                     SELECT *, size > $small AS large, iif(own, 2, author IN (SELECT value FROM json_each($proven))) AS standing
                     FROM runs WHERE task_type = $type),
                   shapes AS (
-                    SELECT *, row_number() OVER (PARTITION BY standing, pool, large, author, goal, shape ORDER BY {ExperienceFile.BestFirst}) AS shape_turn
+                    SELECT *, row_number() OVER (PARTITION BY standing, pool, large, author, goal, shape ORDER BY {ExperienceFile.BestFirstOrderBy}) AS shape_turn
                     FROM mine),
                   goals AS (
                     SELECT *, row_number() OVER (
-                      PARTITION BY standing, pool, large, author, goal ORDER BY shape_turn, {ExperienceFile.BestFirst}) AS goal_turn
+                      PARTITION BY standing, pool, large, author, goal ORDER BY shape_turn, {ExperienceFile.BestFirstOrderBy}) AS goal_turn
                     FROM shapes),
                   authors AS (
                     SELECT *, row_number() OVER (
-                      PARTITION BY standing, pool, large, author ORDER BY goal_turn, shape_turn, {ExperienceFile.BestFirst}) AS author_turn
+                      PARTITION BY standing, pool, large, author ORDER BY goal_turn, shape_turn, {ExperienceFile.BestFirstOrderBy}) AS author_turn
                     FROM goals WHERE goal_turn <= $perGoal),
                   pools AS (
                     SELECT id, place, pool, large, row_number() OVER (
-                      PARTITION BY standing, pool, large ORDER BY author_turn, goal_turn, shape_turn, {ExperienceFile.BestFirst}) AS turn
+                      PARTITION BY standing, pool, large ORDER BY author_turn, goal_turn, shape_turn, {ExperienceFile.BestFirstOrderBy}) AS turn
                     FROM authors)
                 SELECT id, bytes FROM pools JOIN envelopes USING (place)
                 WHERE turn <= CASE pool WHEN {(int)RunPool.Runs} THEN iif(large, $largeRuns, $runs) WHEN {(int)
                     RunPool.Failures} THEN iif(large, $largeFailures, $failures) ELSE iif(large, $largeRepairs, $repairs) END
                 """,
                 ("$type", number),
-                ("$proven", ExperienceFile.Proven(file, null, number, _isProven)),
-                ("$small", limits.SmallBytes),
-                ("$perGoal", limits.PerGoal),
-                ("$runs", limits.Runs),
-                ("$failures", limits.Failures),
-                ("$repairs", limits.Repairs),
-                ("$largeRuns", limits.LargeRuns),
-                ("$largeFailures", limits.LargeFailures),
-                ("$largeRepairs", limits.LargeRepairs)
+                ("$proven", ExperienceFile.GetTrustedAuthorsJson(file, null, number, _isTrusted)),
+                ("$small", limits.MaxSmallEnvelopeBytes),
+                ("$perGoal", limits.MaxPerGoal),
+                ("$runs", limits.MaxRuns),
+                ("$failures", limits.MaxFailures),
+                ("$repairs", limits.MaxRepairs),
+                ("$largeRuns", limits.MaxLargeRuns),
+                ("$largeFailures", limits.MaxLargeFailures),
+                ("$largeRepairs", limits.MaxLargeRepairs)
             );
-            return Envelopes(command);
+            return ReadEnvelopes(command);
         });
 
-    public Task<RunIds> IdsAsync(string taskType) =>
+    public Task<RunIds> GetIdsAsync(string taskType) =>
         ReadAsync(file =>
         {
             using var named = file.Command(
                 $"""
                 WITH mine AS (SELECT number FROM task_types WHERE name = $type)
                 SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND (own = 0 OR id NOT IN (
-                  SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND own = 1 ORDER BY {ExperienceFile.BestFirst} LIMIT -1 OFFSET $perAuthor))
+                  SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND own = 1 ORDER BY {ExperienceFile.BestFirstOrderBy} LIMIT -1 OFFSET $perAuthor))
                 ORDER BY id
                 """,
                 ("$type", taskType),
@@ -229,11 +229,11 @@ internal sealed class ExperienceStore : IExperienceStore
                 "SELECT id FROM runs WHERE task_type = (SELECT number FROM task_types WHERE name = $type) AND own = 1 ORDER BY id",
                 ("$type", taskType)
             );
-            var ids = Ids(named);
-            var held = ids.With(Ids(own));
+            var ids = ReadIds(named);
+            var held = ids.With(ReadIds(own));
 
             // Read the evicted ids last, so that a run that is evicted concurrently appears in at least one of the two sets.
-            return new RunIds(ids, NumberOf(file, taskType) is { } type ? held.With(_writer?.Evicted(type) ?? IdSet.Empty) : held);
+            return new RunIds(ids, FindTaskTypeNumber(file, taskType) is { } type ? held.With(_writer?.GetEvictedIds(type) ?? IdSet.Empty) : held);
         });
 
     public Task<(IReadOnlyList<SignedEnvelope> Found, int LookedFor)> FindAsync(string taskType, IReadOnlyList<byte[]> ids, int maxBytes) =>
@@ -248,7 +248,7 @@ internal sealed class ExperienceStore : IExperienceStore
             for (var i = 0; i < ids.Count; i++)
             {
                 command.Parameters["$id"].Value = ids[i];
-                var one = Envelopes(command);
+                var one = ReadEnvelopes(command);
                 maxBytes -= one.Sum(envelope => envelope.Bytes.Length);
                 if (maxBytes < 0 && found.Count > 0)
                 {
@@ -261,7 +261,7 @@ internal sealed class ExperienceStore : IExperienceStore
             return (found, ids.Count);
         });
 
-    public Task<ReadOnlyMemory<byte>?> BodyAsync(string hash) =>
+    public Task<ReadOnlyMemory<byte>?> GetBodyAsync(string hash) =>
         ReadAsync<ReadOnlyMemory<byte>?>(file =>
         {
             using var command = file.Command("SELECT bytes FROM bodies WHERE hash = $hash", ("$hash", Convert.FromHexString(hash)));
@@ -272,10 +272,10 @@ internal sealed class ExperienceStore : IExperienceStore
     {
         if (_writes.Writer.TryComplete())
         {
-            await _writing.ConfigureAwait(false);
+            await _writeLoop.ConfigureAwait(false);
             _writer?.Dispose();
-            _shared?.Dispose();
-            ExperienceFile.Release(_path);
+            _mirror?.Dispose();
+            ExperienceFile.ClearConnectionPool(_path);
             _readers.Dispose();
         }
     }
@@ -283,10 +283,10 @@ internal sealed class ExperienceStore : IExperienceStore
     /// <summary>
     /// Writes the runs that an older version acknowledged but had not yet included in its copy of the file. Their post-processing is repeated.
     /// </summary>
-    private void Replay(IReadOnlyList<byte[]> late)
+    private void ReplayLegacyRuns(IReadOnlyList<byte[]> records)
     {
         _writer!.Begin();
-        foreach (var (taskType, envelope, run, origin, body) in late.Select(LateRuns.Read).OfType<LateRuns.Recorded>())
+        foreach (var (taskType, envelope, run, origin, body) in records.Select(LegacyRunRecords.Read).OfType<LegacyRunRecords.RecordedRun>())
         {
             _writer.Record(taskType, envelope, run, origin, body);
         }
@@ -294,13 +294,13 @@ internal sealed class ExperienceStore : IExperienceStore
         _writer.Commit();
     }
 
-    private static long? NumberOf(SqliteConnection file, string taskType)
+    private static long? FindTaskTypeNumber(SqliteConnection file, string taskType)
     {
         using var number = file.Command("SELECT number FROM task_types WHERE name = $type", ("$type", taskType));
         return number.ExecuteScalar() as long?;
     }
 
-    private static IdSet Ids(SqliteCommand command)
+    private static IdSet ReadIds(SqliteCommand command)
     {
         using var rows = command.ExecuteReader();
         using var ids = new MemoryStream();
@@ -314,35 +314,35 @@ internal sealed class ExperienceStore : IExperienceStore
         return IdSet.OfSorted(ids.ToArray());
     }
 
-    private static IReadOnlyList<SignedEnvelope> Envelopes(SqliteCommand command)
+    private static IReadOnlyList<SignedEnvelope> ReadEnvelopes(SqliteCommand command)
     {
         var found = new List<SignedEnvelope>();
         using var rows = command.ExecuteReader();
         while (rows.Read())
         {
-            found.Add(Envelope(rows));
+            found.Add(ReadEnvelope(rows));
         }
 
         return found;
     }
 
     /// <summary>Reads the envelope from a row with the columns id and bytes.</summary>
-    private static SignedEnvelope Envelope(SqliteDataReader row) =>
+    private static SignedEnvelope ReadEnvelope(SqliteDataReader row) =>
         SignedEnvelope.OpenStored((byte[])row.GetValue(1), Convert.ToHexStringLower((byte[])row.GetValue(0)))
         ?? throw new InvalidDataException(
             $"{ExperienceFile.FileName} is corrupt: a stored envelope does not match its id. Restore the data directory from a backup."
         );
 
-    private Task<KeepOutcome> EnqueueAsync(int bytes, Func<ExperienceWriter, bool> write)
+    private Task<RunWriteResult> EnqueueAsync(int bytes, Func<ExperienceWriter, bool> write)
     {
-        var waiting = new Write(bytes, write, new TaskCompletionSource<KeepOutcome>(TaskCreationOptions.RunContinuationsAsynchronously));
-        if (Interlocked.Add(ref _waitingBytes, bytes) <= MaxWaitingBytes && _writes.Writer.TryWrite(waiting))
+        var pending = new PendingWrite(bytes, write, new TaskCompletionSource<RunWriteResult>(TaskCreationOptions.RunContinuationsAsynchronously));
+        if (Interlocked.Add(ref _queuedBytes, bytes) <= MaxQueuedBytes && _writes.Writer.TryWrite(pending))
         {
-            return waiting.Done.Task;
+            return pending.Completion.Task;
         }
 
-        Interlocked.Add(ref _waitingBytes, -bytes);
-        return Task.FromResult(KeepOutcome.Busy);
+        Interlocked.Add(ref _queuedBytes, -bytes);
+        return Task.FromResult(RunWriteResult.Busy);
     }
 
     private async Task<T> ReadAsync<T>(Func<SqliteConnection, T> read)
@@ -352,7 +352,7 @@ internal sealed class ExperienceStore : IExperienceStore
         {
             return await Task.Run(() =>
                 {
-                    using var file = ExperienceFile.OpenToRead(_path);
+                    using var file = ExperienceFile.OpenRead(_path);
                     return read(file);
                 })
                 .ConfigureAwait(false);
@@ -363,35 +363,35 @@ internal sealed class ExperienceStore : IExperienceStore
         }
     }
 
-    private void WriteAll()
+    private void RunWriteLoop()
     {
-        var batch = new List<(Write Write, KeepOutcome Outcome)>(MaxBatch);
+        var batch = new List<(PendingWrite Write, RunWriteResult Outcome)>(MaxBatchSize);
         while (_writes.Reader.WaitToReadAsync().AsTask().GetAwaiter().GetResult())
         {
             batch.Clear();
-            while (batch.Count < MaxBatch && _writes.Reader.TryRead(out var write))
+            while (batch.Count < MaxBatchSize && _writes.Reader.TryRead(out var write))
             {
-                batch.Add((write, KeepOutcome.Failed));
-                Interlocked.Add(ref _waitingBytes, -write.Bytes);
+                batch.Add((write, RunWriteResult.Failed));
+                Interlocked.Add(ref _queuedBytes, -write.Bytes);
             }
 
             try
             {
-                var writer = _writer ??= _open();
+                var writer = _writer ??= _openWriter();
                 writer.Begin();
                 for (var i = 0; i < batch.Count; i++)
                 {
-                    batch[i] = (batch[i].Write, batch[i].Write.Do(writer) ? KeepOutcome.Kept : KeepOutcome.Known);
+                    batch[i] = (batch[i].Write, batch[i].Write.Execute(writer) ? RunWriteResult.Stored : RunWriteResult.AlreadyExists);
                 }
 
                 writer.Commit();
-                PeerTelemetry.Runs.Add(batch.Count(one => one is { Outcome: KeepOutcome.Kept, Write.Bytes: > 0 }));
-                batch.ForEach(one => one.Write.Done.SetResult(one.Outcome));
+                PeerTelemetry.Runs.Add(batch.Count(one => one is { Outcome: RunWriteResult.Stored, Write.Bytes: > 0 }));
+                batch.ForEach(one => one.Write.Completion.SetResult(one.Outcome));
             }
             catch (Exception e)
             {
                 // On any failure, complete the waiting callers before anything else can fail, then continue with the next batch.
-                batch.ForEach(one => one.Write.Done.TrySetResult(KeepOutcome.Failed));
+                batch.ForEach(one => one.Write.Completion.TrySetResult(RunWriteResult.Failed));
                 _log.LogError(e, "Write to {File} failed for {Count} runs. Check the disk that holds the data directory.", ExperienceFile.FileName, batch.Count);
                 RollBack();
             }

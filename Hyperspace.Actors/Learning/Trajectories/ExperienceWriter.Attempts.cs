@@ -4,9 +4,9 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 internal sealed partial class ExperienceWriter
 {
     /// <summary>Saves the attempt counters of a run's goal. A later run can have the same attempt number if an attempt in between was rolled back.</summary>
-    private void KeepAttempts(long taskType, KeptTrajectory run)
+    private void SaveAttempts(long taskType, StoredTrajectory run)
     {
-        using var keep = Command(
+        using var upsert = Command(
             """
             INSERT INTO attempts VALUES ($type, $goal, $tries, $successes, $latest)
             ON CONFLICT (task_type, goal) DO UPDATE SET tries = excluded.tries, successes = excluded.successes, latest = excluded.latest
@@ -18,13 +18,13 @@ internal sealed partial class ExperienceWriter
             ("$successes", (long)run.Successes),
             ("$latest", (long)run.Time.WallMs)
         );
-        keep.ExecuteNonQuery();
+        upsert.ExecuteNonQuery();
     }
 
     /// <summary>Evicts the counters of all but the most recently attempted goals.</summary>
     private void EvictAttempts(long taskType)
     {
-        using var cut = Command(
+        using var delete = Command(
             """
             DELETE FROM attempts WHERE task_type = $type AND goal NOT IN (
               SELECT goal FROM attempts WHERE task_type = $type ORDER BY latest DESC, goal LIMIT $most)
@@ -32,6 +32,6 @@ internal sealed partial class ExperienceWriter
             ("$type", taskType),
             ("$most", GoalAttempts.MaxGoals)
         );
-        cut.ExecuteNonQuery();
+        delete.ExecuteNonQuery();
     }
 }

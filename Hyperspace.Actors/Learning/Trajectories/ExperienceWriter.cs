@@ -11,28 +11,28 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal sealed partial class ExperienceWriter : IDisposable
 {
-    private const int MaxKnownAuthors = 16_384;
+    private const int MaxCachedAuthors = 16_384;
 
     private readonly SqliteConnection _file;
     private readonly string _self;
     private readonly ExperienceLimits _limits;
-    private readonly Func<string, bool>? _isProven;
+    private readonly Func<string, bool>? _isTrusted;
     private readonly SqliteCommand _insert;
     private readonly SqliteCommand _insertEnvelope;
     private readonly Dictionary<string, long> _taskTypes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> _authors = new(StringComparer.Ordinal);
-    private readonly Dictionary<(long TaskType, bool Own), Share> _shares = [];
+    private readonly Dictionary<(long TaskType, bool Own), Usage> _usage = [];
     private SqliteTransaction? _transaction;
-    private bool _isCounted;
+    private bool _isUsageLoaded;
     private bool _addedBodies;
     private int _newAuthors;
 
-    public ExperienceWriter(SqliteConnection file, string self, ExperienceLimits limits, Func<string, bool>? isProven)
+    public ExperienceWriter(SqliteConnection file, string self, ExperienceLimits limits, Func<string, bool>? isTrusted)
     {
         _file = file;
         _self = self;
         _limits = limits;
-        _isProven = isProven;
+        _isTrusted = isTrusted;
         _insert = file.Command(
             """
             INSERT OR IGNORE INTO runs VALUES (
@@ -48,19 +48,19 @@ internal sealed partial class ExperienceWriter : IDisposable
 
         _insertEnvelope = file.Command("INSERT INTO envelopes (bytes) VALUES ($bytes)");
         _insertEnvelope.Parameters.Add(new SqliteParameter { ParameterName = "$bytes" });
-        _level = limits.MaxRecordsPerTaskType;
-        Count();
-        ForgetAuthors();
+        _perTaskTypeLimit = limits.MaxRecordsPerTaskType;
+        LoadUsage();
+        DeleteUnusedAuthors();
     }
 
-    private sealed record Share(long Records, long Bytes, long AddedSinceCut);
+    private sealed record Usage(long Records, long Bytes, long AddedSinceEviction);
 
     /// <summary>Begins a transaction.</summary>
     public void Begin()
     {
-        if (!_isCounted)
+        if (!_isUsageLoaded)
         {
-            Count();
+            LoadUsage();
         }
 
         _transaction = _insert.Transaction = _insertEnvelope.Transaction = _file.BeginTransaction();
@@ -69,47 +69,47 @@ internal sealed partial class ExperienceWriter : IDisposable
     /// <summary>Evicts data that exceeds the limits, then commits the transaction.</summary>
     public void Commit()
     {
-        foreach (var ((taskType, own), share) in _shares.ToList())
+        foreach (var ((taskType, isLocal), usage) in _usage.ToList())
         {
-            var slack = Math.Max(1, Math.Min(own ? _limits.MaxRecordsPerTaskType : _level, _limits.MaxRecordsPerAuthor) / 16);
-            if (share.AddedSinceCut >= slack)
+            var slack = Math.Max(1, Math.Min(isLocal ? _limits.MaxRecordsPerTaskType : _perTaskTypeLimit, _limits.MaxRecordsPerAuthor) / 16);
+            if (usage.AddedSinceEviction >= slack)
             {
-                Evict(taskType, own);
+                Evict(taskType, isLocal);
             }
         }
 
-        KeepLevel();
+        EnforceGlobalLimit();
         EvictBodies();
         if (_newAuthors >= _limits.MaxRecordsPerTaskType)
         {
-            ForgetAuthors();
+            DeleteUnusedAuthors();
         }
 
         _transaction!.Commit();
-        End();
+        ClearTransaction();
     }
 
     /// <summary>Discards all changes since <see cref="Begin"/>. The next transaction reloads the usage counts.</summary>
     public void RollBack()
     {
-        _isCounted = false;
+        _isUsageLoaded = false;
         _taskTypes.Clear();
         _authors.Clear();
         var transaction = _transaction;
-        End();
+        ClearTransaction();
         transaction?.Dispose();
     }
 
     /// <summary>Adds a run. Returns false if the run already exists.</summary>
-    public bool Add(string taskType, SignedEnvelope envelope, KeptTrajectory run, RunBody? body)
+    public bool Add(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunBody? body)
     {
-        var type = NumberOf("task_types", _taskTypes, taskType);
-        var own = run.Author == _self;
+        var type = GetOrAddNumber("task_types", _taskTypes, taskType);
+        var isLocal = run.Author == _self;
         var values = _insert.Parameters;
         values["$type"].Value = type;
         values["$id"].Value = Convert.FromHexString(run.Id);
-        values["$author"].Value = NumberOf("authors", _authors, run.Author);
-        values["$own"].Value = own ? 1 : 0;
+        values["$author"].Value = GetOrAddNumber("authors", _authors, run.Author);
+        values["$own"].Value = isLocal ? 1 : 0;
         values["$goal"].Value = Convert.FromHexString(run.Goal);
         values["$shape"].Value = Convert.FromHexString(run.Shape);
         values["$reward"].Value = run.Reward;
@@ -125,8 +125,8 @@ internal sealed partial class ExperienceWriter : IDisposable
 
         _insertEnvelope.Parameters[0].Value = envelope.Bytes.ToArray();
         _insertEnvelope.ExecuteNonQuery();
-        var share = _shares.GetValueOrDefault((type, own)) ?? new Share(0, 0, 0);
-        _shares[(type, own)] = new Share(share.Records + 1, share.Bytes + run.Size, share.AddedSinceCut + 1);
+        var usage = _usage.GetValueOrDefault((type, isLocal)) ?? new Usage(0, 0, 0);
+        _usage[(type, isLocal)] = new Usage(usage.Records + 1, usage.Bytes + run.Size, usage.AddedSinceEviction + 1);
         if (body is not null)
         {
             AddBody(body);
@@ -136,7 +136,7 @@ internal sealed partial class ExperienceWriter : IDisposable
     }
 
     /// <summary>Adds a local run and marks it as unfinished until its post-processing completes. Returns false if the run already exists.</summary>
-    public bool Record(string taskType, SignedEnvelope envelope, KeptTrajectory run, RunOrigin origin, RunBody? body)
+    public bool Record(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunOrigin origin, RunBody? body)
     {
         if (!Add(taskType, envelope, run, body))
         {
@@ -145,7 +145,7 @@ internal sealed partial class ExperienceWriter : IDisposable
 
         using var unfinished = Command(
             "INSERT INTO unfinished (task_type, id, context, session) VALUES ($type, $id, $context, $session)",
-            ("$type", NumberOf("task_types", _taskTypes, taskType)),
+            ("$type", GetOrAddNumber("task_types", _taskTypes, taskType)),
             ("$id", Convert.FromHexString(run.Id)),
             ("$context", (object?)origin.ContextId ?? DBNull.Value),
             ("$session", (object?)origin.SessionId?.Value ?? DBNull.Value)
@@ -153,7 +153,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         unfinished.ExecuteNonQuery();
         if (run.Tries > 0)
         {
-            KeepAttempts(NumberOf("task_types", _taskTypes, taskType), run);
+            SaveAttempts(GetOrAddNumber("task_types", _taskTypes, taskType), run);
         }
 
         return true;
@@ -164,7 +164,7 @@ internal sealed partial class ExperienceWriter : IDisposable
     {
         using var finish = Command(
             "DELETE FROM unfinished WHERE task_type = $type AND id = $id",
-            ("$type", NumberOf("task_types", _taskTypes, taskType)),
+            ("$type", GetOrAddNumber("task_types", _taskTypes, taskType)),
             ("$id", Convert.FromHexString(id))
         );
         return finish.ExecuteNonQuery() > 0;
@@ -175,7 +175,7 @@ internal sealed partial class ExperienceWriter : IDisposable
     {
         var hash = Convert.FromHexString(body.Hash);
         using var owner = Command("SELECT max(own) FROM runs WHERE body = $hash", ("$hash", hash));
-        if (owner.ExecuteScalar() is not long own)
+        if (owner.ExecuteScalar() is not long isLocal)
         {
             return false;
         }
@@ -183,7 +183,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         using var add = Command(
             "INSERT OR IGNORE INTO bodies (hash, own, bytes) VALUES ($hash, $own, $bytes)",
             ("$hash", hash),
-            ("$own", own),
+            ("$own", isLocal),
             ("$bytes", body.Bytes.ToArray())
         );
         _addedBodies |= add.ExecuteNonQuery() > 0;
@@ -197,41 +197,41 @@ internal sealed partial class ExperienceWriter : IDisposable
         _file.Dispose();
     }
 
-    private void End()
+    private void ClearTransaction()
     {
         _transaction = _insert.Transaction = _insertEnvelope.Transaction = null;
         _addedBodies = false;
     }
 
-    private void Count()
+    private void LoadUsage()
     {
-        _shares.Clear();
+        _usage.Clear();
         using var count = Command("SELECT task_type, own, count(*), sum(size) FROM runs GROUP BY task_type, own");
         using var rows = count.ExecuteReader();
         while (rows.Read())
         {
-            _shares[(rows.GetInt64(0), rows.GetInt64(1) != 0)] = new Share(rows.GetInt64(2), rows.GetInt64(3), 0);
+            _usage[(rows.GetInt64(0), rows.GetInt64(1) != 0)] = new Usage(rows.GetInt64(2), rows.GetInt64(3), 0);
         }
 
-        _isCounted = true;
+        _isUsageLoaded = true;
     }
 
-    private long NumberOf(string table, Dictionary<string, long> known, string name)
+    private long GetOrAddNumber(string table, Dictionary<string, long> cache, string name)
     {
-        if (known.TryGetValue(name, out var number))
+        if (cache.TryGetValue(name, out var number))
         {
             return number;
         }
 
         using var find = Command($"INSERT OR IGNORE INTO {table} (name) VALUES ($name); SELECT number FROM {table} WHERE name = $name", ("$name", name));
-        if (known.Count >= MaxKnownAuthors)
+        if (cache.Count >= MaxCachedAuthors)
         {
-            known.Clear();
+            cache.Clear();
         }
 
-        _newAuthors += ReferenceEquals(known, _authors) ? 1 : 0;
+        _newAuthors += ReferenceEquals(cache, _authors) ? 1 : 0;
 
-        return known[name] = (long)find.ExecuteScalar()!;
+        return cache[name] = (long)find.ExecuteScalar()!;
     }
 
     private SqliteCommand Command(string sql, params ReadOnlySpan<(string Name, object Value)> parameters)

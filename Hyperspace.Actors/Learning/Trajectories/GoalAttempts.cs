@@ -20,19 +20,19 @@ internal sealed class GoalAttempts
     private const int BytesPerGoal = 192;
 
     private readonly ImmutableDictionary<string, (Attempts Attempts, long Turn)> _goals;
-    private readonly long _turns;
+    private readonly long _nextSequence;
 
-    private GoalAttempts(ImmutableDictionary<string, (Attempts Attempts, long Turn)> goals, long turns)
+    private GoalAttempts(ImmutableDictionary<string, (Attempts Attempts, long Turn)> goals, long nextSequence)
     {
         _goals = goals;
-        _turns = turns;
+        _nextSequence = nextSequence;
     }
 
     /// <summary>An instance with no attempts.</summary>
-    public static GoalAttempts None { get; } = new(ImmutableDictionary.Create<string, (Attempts, long)>(StringComparer.Ordinal), 0);
+    public static GoalAttempts Empty { get; } = new(ImmutableDictionary.Create<string, (Attempts, long)>(StringComparer.Ordinal), 0);
 
     /// <summary>The approximate memory usage in bytes.</summary>
-    public long Footprint => (long)_goals.Count * BytesPerGoal;
+    public long EstimatedBytes => (long)_goals.Count * BytesPerGoal;
 
     /// <summary>Returns the attempt counts for a goal, or null if the goal is not tracked.</summary>
     public Attempts? Find(string goal) => _goals.TryGetValue(goal, out var found) ? found.Attempts : null;
@@ -40,17 +40,17 @@ internal sealed class GoalAttempts
     /// <summary>Sets the attempt counts for a goal. When the limit is exceeded by one sixteenth, the least recently attempted goals are evicted.</summary>
     public GoalAttempts With(string goal, Attempts attempts)
     {
-        var goals = _goals.SetItem(goal, (attempts, _turns));
+        var goals = _goals.SetItem(goal, (attempts, _nextSequence));
         return new GoalAttempts(
             goals.Count > MaxGoals + (MaxGoals / 16)
                 ? goals.RemoveRange(goals.OrderBy(known => known.Value.Turn).Take(goals.Count - MaxGoals).Select(known => known.Key))
                 : goals,
-            _turns + 1
+            _nextSequence + 1
         );
     }
 
     /// <summary>Removes one attempt from a goal's counts, because the run was not recorded.</summary>
-    public GoalAttempts Without(string goal, bool success) =>
+    public GoalAttempts UndoAttempt(string goal, bool success) =>
         Find(goal) is { Tries: > 0 } attempts
             ? With(goal, new Attempts(attempts.Tries - 1, Math.Min(attempts.Tries - 1, attempts.Successes - (success && attempts.Successes > 0 ? 1U : 0))))
             : this;

@@ -6,13 +6,13 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>The result of a write to the experience store.</summary>
-internal enum KeepOutcome
+internal enum RunWriteResult
 {
     /// <summary>The write was committed to disk.</summary>
-    Kept,
+    Stored,
 
     /// <summary>The data was already stored.</summary>
-    Known,
+    AlreadyExists,
 
     /// <summary>The write queue is full, and nothing was written.</summary>
     Busy,
@@ -42,11 +42,11 @@ internal sealed record UnfinishedRun(SignedEnvelope Envelope, RunOrigin Origin);
 /// The ids of a task type's runs, for set reconciliation. Two sets are needed because peers that retain different subsets of the same runs would otherwise
 /// exchange them forever.
 /// </summary>
-/// <param name="Named">
+/// <param name="Advertised">
 /// The ids that are advertised to neighbors: all stored runs of other authors, and this peer's best runs up to the per-author limit.
 /// </param>
-/// <param name="Held">The ids that are not requested from neighbors: stored runs and recently evicted runs.</param>
-internal sealed record RunIds(IdSet Named, IdSet Held);
+/// <param name="Known">The ids that are not requested from neighbors: stored runs and recently evicted runs.</param>
+internal sealed record RunIds(IdSet Advertised, IdSet Known);
 
 /// <summary>
 /// A thread-safe store for the runs of all task types, as signed envelopes. The store is a set, so ordering and duplicates have no effect. When a
@@ -59,22 +59,22 @@ internal interface IExperienceStore : IAsyncDisposable
     /// <param name="envelope">The signed envelope to store.</param>
     /// <param name="run">The run that was read from the envelope.</param>
     /// <param name="body">The full run if the envelope contains a compact record, or null if it is not available.</param>
-    Task<KeepOutcome> KeepAsync(string taskType, SignedEnvelope envelope, KeptTrajectory run, RunBody? body = null);
+    Task<RunWriteResult> AddAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunBody? body = null);
 
     /// <summary>Stores a newly recorded local run and marks it as unfinished. The mark survives crashes until <see cref="FinishAsync"/> is called.</summary>
-    Task<KeepOutcome> RecordAsync(string taskType, SignedEnvelope envelope, KeptTrajectory run, RunOrigin origin, RunBody? body);
+    Task<RunWriteResult> RecordAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunOrigin origin, RunBody? body);
 
-    /// <summary>Marks a recorded run's post-processing as complete. Returns <see cref="KeepOutcome.Known"/> if the run was already finished.</summary>
-    Task<KeepOutcome> FinishAsync(string taskType, string id);
+    /// <summary>Marks a recorded run's post-processing as complete. Returns <see cref="RunWriteResult.AlreadyExists"/> if the run was already finished.</summary>
+    Task<RunWriteResult> FinishAsync(string taskType, string id);
 
     /// <summary>Returns the unfinished runs of a task type, oldest first. Unfinished runs are never evicted.</summary>
-    Task<IReadOnlyList<UnfinishedRun>> UnfinishedAsync(string taskType);
+    Task<IReadOnlyList<UnfinishedRun>> GetUnfinishedAsync(string taskType);
 
     /// <summary>Returns the task types that have unfinished runs.</summary>
-    Task<IReadOnlyList<string>> UnfinishedTaskTypesAsync();
+    Task<IReadOnlyList<string>> GetUnfinishedTaskTypesAsync();
 
     /// <summary>Returns this peer's attempt counts for the most recently attempted goals of a task type.</summary>
-    Task<GoalAttempts> AttemptsAsync(string taskType);
+    Task<GoalAttempts> GetAttemptsAsync(string taskType);
 
     /// <summary>
     /// Loads the envelopes for a task type's working set, in any order. The result includes at least the runs that a <see cref="TrajectoryState"/> would retain
@@ -83,7 +83,7 @@ internal interface IExperienceStore : IAsyncDisposable
     Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits);
 
     /// <summary>Returns the ids of a task type's runs, for syncing with neighbors.</summary>
-    Task<RunIds> IdsAsync(string taskType);
+    Task<RunIds> GetIdsAsync(string taskType);
 
     /// <summary>
     /// Looks up runs by id, in order, until their total size would exceed <paramref name="maxBytes"/>. Returns the runs that were found and the number of ids
@@ -92,8 +92,8 @@ internal interface IExperienceStore : IAsyncDisposable
     Task<(IReadOnlyList<SignedEnvelope> Found, int LookedFor)> FindAsync(string taskType, IReadOnlyList<byte[]> ids, int maxBytes);
 
     /// <summary>Stores the body of a stored run. Returns false if no stored run refers to the body.</summary>
-    Task<bool> KeepBodyAsync(RunBody body);
+    Task<bool> AddBodyAsync(RunBody body);
 
     /// <summary>Returns the body with the given hash, or null if it is not stored.</summary>
-    Task<ReadOnlyMemory<byte>?> BodyAsync(string hash);
+    Task<ReadOnlyMemory<byte>?> GetBodyAsync(string hash);
 }

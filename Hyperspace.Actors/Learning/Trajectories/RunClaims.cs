@@ -9,7 +9,7 @@ internal static class RunClaims
     /// Returns the claims about goals that <paramref name="self"/> has attempted. Runs that neither succeeded nor failed, repairs, and compact records (whose
     /// steps are incomplete) produce no claim.
     /// </summary>
-    public static IEnumerable<Claim> Of(string self, IReadOnlyList<KeptTrajectory> runs)
+    public static IEnumerable<Claim> FromRuns(string self, IReadOnlyList<StoredTrajectory> runs)
     {
         var tried = runs.Where(run => run.Author == self).Select(run => run.Goal).ToHashSet(StringComparer.Ordinal);
         return runs.Where(run => (run.IsSuccess || run.IsFailure) && run.BodyHash is null && tried.Contains(run.Goal))

@@ -12,16 +12,16 @@ internal sealed class SharedEnvelopes
     /// <summary>The maximum number of envelopes that are buffered until the task type is active.</summary>
     public const int MaxDeferred = 64;
 
-    private static readonly ImmutableDictionary<string, SignedEnvelope?> None = ImmutableDictionary.Create<string, SignedEnvelope?>(StringComparer.Ordinal);
+    private static readonly ImmutableDictionary<string, SignedEnvelope?> NoEnvelopes = ImmutableDictionary.Create<string, SignedEnvelope?>(StringComparer.Ordinal);
 
     // Keyed by id. A null value means that the envelope is stored but not in memory, because the task type is passivated.
     private readonly ImmutableDictionary<string, SignedEnvelope?> _envelopes;
 
-    private SharedEnvelopes(bool isKnown, ImmutableDictionary<string, SignedEnvelope?> envelopes, ImmutableList<SignedEnvelope> waiting) =>
-        (IsKnown, _envelopes, Deferred) = (isKnown, envelopes, waiting);
+    private SharedEnvelopes(bool isKnown, ImmutableDictionary<string, SignedEnvelope?> envelopes, ImmutableList<SignedEnvelope> deferred) =>
+        (IsKnown, _envelopes, Deferred) = (isKnown, envelopes, deferred);
 
     /// <summary>The initial state, before the task type has been activated for the first time since startup.</summary>
-    public static SharedEnvelopes Unknown { get; } = new(false, None, []);
+    public static SharedEnvelopes Unknown { get; } = new(false, NoEnvelopes, []);
 
     /// <summary>Whether <see cref="Ids"/> is complete.</summary>
     public bool IsKnown { get; }
@@ -40,11 +40,11 @@ internal sealed class SharedEnvelopes
 
     /// <summary>Returns the state for an active task type that holds the given envelopes.</summary>
     public SharedEnvelopes WithActive(IEnumerable<SignedEnvelope> envelopes) =>
-        new(true, None.SetItems(envelopes.Select(envelope => KeyValuePair.Create(envelope.Id, (SignedEnvelope?)envelope))), Deferred);
+        new(true, NoEnvelopes.SetItems(envelopes.Select(envelope => KeyValuePair.Create(envelope.Id, (SignedEnvelope?)envelope))), Deferred);
 
     /// <summary>Returns the state for a passivated task type, which retains only the envelope ids.</summary>
-    public SharedEnvelopes Passivated() =>
-        new(IsKnown, None.SetItems(_envelopes.Keys.Select(id => KeyValuePair.Create(id, default(SignedEnvelope)))), Deferred);
+    public SharedEnvelopes Passivate() =>
+        new(IsKnown, NoEnvelopes.SetItems(_envelopes.Keys.Select(id => KeyValuePair.Create(id, default(SignedEnvelope)))), Deferred);
 
     /// <summary>
     /// Buffers an envelope that arrived while the task type is passivated. Returns the same instance if the envelope is already known or the buffer is full.

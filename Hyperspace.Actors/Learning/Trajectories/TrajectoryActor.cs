@@ -19,7 +19,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private const int MaxMatches = 100;
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(5);
 
-    private const int MaxArrived = 4_096;
+    private const int MaxUnrankedRuns = 4_096;
 
     // Other peers' runs are ranked in batches, because recomputing the derived data costs more than storing a run.
     private static readonly TimeSpan RankInterval = TimeSpan.FromMilliseconds(100);
@@ -29,12 +29,12 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private readonly ITrust? _trust;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly List<KeptTrajectory> _arrived = [];
-    private readonly List<(IActorRef ReplyTo, object Answer)> _answers = [];
+    private readonly List<StoredTrajectory> _unrankedRuns = [];
+    private readonly List<(IActorRef ReplyTo, object Answer)> _pendingReplies = [];
     private TrajectoryState _state;
-    private GoalAttempts _attempts = GoalAttempts.None;
-    private int _pending;
-    private bool _stopping;
+    private GoalAttempts _attempts = GoalAttempts.Empty;
+    private int _inFlightCount;
+    private bool _isStopping;
 
     public TrajectoryActor(string taskType, TrajectoryServices services, ITrust? trust, IReadOnlyActorRegistry registry)
     {
@@ -42,7 +42,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         _services = services;
         _trust = trust;
         _registry = registry;
-        _state = NoRuns();
+        _state = CreateEmptyState();
         Loading();
     }
 
@@ -55,21 +55,21 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private static async Task<Loaded> LoadAsync(IExperienceStore store, string taskType) =>
         new(
             await store.LoadAsync(taskType, TrajectoryLimits.Default).ConfigureAwait(false),
-            await store.UnfinishedAsync(taskType).ConfigureAwait(false),
-            await store.AttemptsAsync(taskType).ConfigureAwait(false)
+            await store.GetUnfinishedAsync(taskType).ConfigureAwait(false),
+            await store.GetAttemptsAsync(taskType).ConfigureAwait(false)
         );
 
     private void Loading()
     {
         Receive<Loaded>(loaded =>
         {
-            _state = _state.AddRange(Read(loaded.Envelopes));
+            _state = _state.AddRange(ReadRuns(loaded.Envelopes));
             _attempts = loaded.Attempts;
 
             // Send this even if there are no runs, because the parent waits for it.
-            Context.Parent.Tell(new TrajectoryMessages.ExperienceChanged(_state.BestFirst, _state.Footprint + _attempts.Footprint));
+            Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
             Resume(loaded.Unfinished);
-            CompareAuthorsSoon();
+            ScheduleAuthorComparison();
             Become(Running);
             Stash.UnstashAll();
         });
@@ -77,13 +77,13 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         ReceiveAny(_ => Stash.Stash());
     }
 
-    private List<KeptTrajectory> Read(IReadOnlyList<SignedEnvelope> envelopes)
+    private List<StoredTrajectory> ReadRuns(IReadOnlyList<SignedEnvelope> envelopes)
     {
-        var runs = new List<KeptTrajectory>(envelopes.Count);
+        var runs = new List<StoredTrajectory>(envelopes.Count);
         foreach (var envelope in envelopes)
         {
             Refusal? refusal = null;
-            if ((_state.Find(envelope.Id) ?? KeptTrajectory.Read(envelope, _taskType, out refusal)) is { } run)
+            if ((_state.Find(envelope.Id) ?? StoredTrajectory.Read(envelope, _taskType, out refusal)) is { } run)
             {
                 runs.Add(run);
             }
@@ -102,35 +102,35 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         Receive<SessionChecked>(OnSessionChecked);
         Receive<TrajectoryCommands.Query>(query =>
         {
-            RankArrived();
+            RankNewRuns();
             Sender.Tell(
-                new TrajectoryMatches(TrajectoryWire.ToViews(TrajectoryRetrieval.Query(_state.BestFirst, query.Input, Math.Clamp(query.Limit, 1, MaxMatches))))
+                new TrajectoryMatches(TrajectoryMapper.ToViews(TrajectoryRetrieval.Query(_state.BestFirst, query.Input, Math.Clamp(query.Limit, 1, MaxMatches))))
             );
         });
-        Receive<TrajectoryMessages.RunsStored>(stored => OnStored(stored.Runs));
-        Receive<Written>(OnWritten);
-        Receive<RankDue>(_ => RankArrived());
+        Receive<TrajectoryMessages.RunsStored>(stored => OnRunsStored(stored.Runs));
+        Receive<RunWritten>(OnRunWritten);
+        Receive<RankDue>(_ => RankNewRuns());
         Receive<TrajectoryMessages.Rank>(_ =>
         {
-            RankArrived();
+            RankNewRuns();
             Context.Parent.Tell(new TrajectoryMessages.Ranked());
         });
         Receive<StopEntity>(_ =>
         {
-            _stopping = true;
+            _isStopping = true;
             StopWhenDone();
         });
-        Finishing();
-        ComparingAuthors();
-        Trusting();
+        RegisterPostProcessingHandlers();
+        RegisterAgreementHandlers();
+        RegisterTrustHandlers();
     }
 
     private void OnRecord(TrajectoryCommands.Record command)
     {
         if (
-            OwnRun.Make(
+            LocalRun.Create(
                 command,
-                [.. _state.BestFirst, .. _arrived],
+                [.. _state.BestFirst, .. _unrankedRuns],
                 _attempts,
                 _services.Identity.Keys,
                 _services.Clock.Next(),
@@ -153,27 +153,27 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         var recording = new Recording(run, Sender, new RunOrigin(command.ContextId, command.SessionId is "" ? null : SessionId.FromNullable(command.SessionId)));
         if (recording.Origin.SessionId is not { } sessionId)
         {
-            KeepOwn(recording);
+            StoreLocalRun(recording);
             return;
         }
 
-        _pending++;
+        _inFlightCount++;
 
         // Check that the session exists, because its contexts are credited with this run.
-        CheckSessionAsync(sessionId).PipeTo(Self, Sender, missing => new SessionChecked(recording, missing));
+        CheckSessionAsync(sessionId).PipeTo(Self, Sender, error => new SessionChecked(recording, error));
     }
 
-    private void OnSessionChecked(SessionChecked looked)
+    private void OnSessionChecked(SessionChecked result)
     {
-        _pending--;
-        if (looked.Missing is { } missing)
+        _inFlightCount--;
+        if (result.Error is { } error)
         {
-            UndoAttempt(looked.Recording.Own.Run);
-            Sender.Tell(missing);
+            UndoAttempt(result.Recording.Local.Run);
+            Sender.Tell(error);
         }
         else
         {
-            KeepOwn(looked.Recording);
+            StoreLocalRun(result.Recording);
         }
 
         StopWhenDone();
@@ -199,54 +199,54 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    private void KeepOwn(Recording recording)
+    private void StoreLocalRun(Recording recording)
     {
         Context.Parent.Tell(new TrajectoryMessages.FollowRequested());
-        _pending++;
+        _inFlightCount++;
 
         // The run counts as recorded only after it is written to disk.
-        var own = recording.Own;
+        var local = recording.Local;
         _services
-            .Store.RecordAsync(_taskType, own.Envelope, own.Run, recording.Origin, own.Body)
-            .PipeTo(Self, success: outcome => new Written(recording, outcome));
+            .Store.RecordAsync(_taskType, local.Envelope, local.Run, recording.Origin, local.Body)
+            .PipeTo(Self, success: outcome => new RunWritten(recording, outcome));
     }
 
-    private void OnWritten(Written written)
+    private void OnRunWritten(RunWritten written)
     {
-        _pending--;
+        _inFlightCount--;
         var (recording, outcome) = (written.Recording, written.Outcome);
-        if (outcome == KeepOutcome.Kept)
+        if (outcome == RunWriteResult.Stored)
         {
-            ReportPredictions(recording.Own.Run);
-            OnStored([recording.Own.Run]);
+            ReportPredictions(recording.Local.Run);
+            OnRunsStored([recording.Local.Run]);
         }
 
-        if (outcome is KeepOutcome.Kept or KeepOutcome.Known)
+        if (outcome is RunWriteResult.Stored or RunWriteResult.AlreadyExists)
         {
-            Context.Parent.Tell(new TrajectoryMessages.Publish(recording.Own.Envelope));
-            Conclude(recording.Own.Run, recording.Origin, again: false);
+            Context.Parent.Tell(new TrajectoryMessages.Publish(recording.Local.Envelope));
+            StartPostProcessing(recording.Local.Run, recording.Origin, isRepeated: false);
         }
         else
         {
-            UndoAttempt(recording.Own.Run);
+            UndoAttempt(recording.Local.Run);
         }
 
         // Reply after ranking, so that the caller's next query finds the run. Ranking is queued behind the other runs of the same commit.
-        _answers.Add(
+        _pendingReplies.Add(
             (
                 recording.Caller,
                 outcome switch
                 {
-                    KeepOutcome.Busy => new Refusal(ErrorCodes.RateLimited, "Too many runs are waiting to be written. Try again shortly."),
-                    KeepOutcome.Failed => new Refusal(
+                    RunWriteResult.Busy => new Refusal(ErrorCodes.RateLimited, "Too many runs are waiting to be written. Try again shortly."),
+                    RunWriteResult.Failed => new Refusal(
                         ErrorCodes.JournalFailed,
                         "Failed to store the run, so it was not published. Check the disk or the database, then try again."
                     ),
-                    _ => new TrajectoryRecorded(recording.Own.Run.Id),
+                    _ => new TrajectoryRecorded(recording.Local.Run.Id),
                 }
             )
         );
-        if (_answers.Count == 1)
+        if (_pendingReplies.Count == 1)
         {
             Self.Tell(RankDue.Instance);
         }
@@ -254,64 +254,64 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         StopWhenDone();
     }
 
-    private void UndoAttempt(KeptTrajectory run)
+    private void UndoAttempt(StoredTrajectory run)
     {
         if (!run.IsRepair)
         {
-            _attempts = _attempts.Without(run.Goal, run.IsSuccess);
+            _attempts = _attempts.UndoAttempt(run.Goal, run.IsSuccess);
         }
     }
 
     private void StopWhenDone()
     {
-        if (_stopping && _pending == 0)
+        if (_isStopping && _inFlightCount == 0)
         {
-            RankArrived();
+            RankNewRuns();
             Context.Stop(Self);
         }
     }
 
     /// <summary>Queues runs that were written to disk for the next batch of ranking.</summary>
-    private void OnStored(IReadOnlyList<KeptTrajectory> runs)
+    private void OnRunsStored(IReadOnlyList<StoredTrajectory> runs)
     {
-        _arrived.AddRange(runs);
-        if (_arrived.Count >= MaxArrived)
+        _unrankedRuns.AddRange(runs);
+        if (_unrankedRuns.Count >= MaxUnrankedRuns)
         {
-            RankArrived();
+            RankNewRuns();
         }
-        else if (_arrived.Count > 0 && !Timers.IsTimerActive(nameof(RankDue)))
+        else if (_unrankedRuns.Count > 0 && !Timers.IsTimerActive(nameof(RankDue)))
         {
             Timers.StartSingleTimer(nameof(RankDue), RankDue.Instance, RankInterval);
         }
     }
 
     /// <summary>Ranks the new runs, reports the updated working set to the parent, and sends the pending replies.</summary>
-    private void RankArrived()
+    private void RankNewRuns()
     {
         Timers.Cancel(nameof(RankDue));
-        var next = _state.AddRange(_arrived);
-        _arrived.Clear();
+        var next = _state.AddRange(_unrankedRuns);
+        _unrankedRuns.Clear();
         if (!ReferenceEquals(next, _state))
         {
             _state = next;
-            Context.Parent.Tell(new TrajectoryMessages.ExperienceChanged(_state.BestFirst, _state.Footprint + _attempts.Footprint));
-            CompareAuthorsSoon();
+            Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
+            ScheduleAuthorComparison();
         }
 
-        _answers.ForEach(waiting => waiting.ReplyTo.Tell(waiting.Answer));
-        _answers.Clear();
+        _pendingReplies.ForEach(waiting => waiting.ReplyTo.Tell(waiting.Answer));
+        _pendingReplies.Clear();
     }
 
     private sealed record Loaded(IReadOnlyList<SignedEnvelope> Envelopes, IReadOnlyList<UnfinishedRun> Unfinished, GoalAttempts Attempts);
 
     /// <summary>The result of writing a local run to the store.</summary>
-    private sealed record Written(Recording Recording, KeepOutcome Outcome);
+    private sealed record RunWritten(Recording Recording, RunWriteResult Outcome);
 
     /// <summary>A local run that is being recorded, with its caller and the context and session that it used.</summary>
-    private sealed record Recording(OwnRun Own, IActorRef Caller, RunOrigin Origin);
+    private sealed record Recording(LocalRun Local, IActorRef Caller, RunOrigin Origin);
 
     /// <summary>The result of looking up a run's session. The refusal is null if the session exists on this peer.</summary>
-    private sealed record SessionChecked(Recording Recording, Refusal? Missing);
+    private sealed record SessionChecked(Recording Recording, Refusal? Error);
 
     private sealed class RankDue
     {

@@ -17,11 +17,11 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimers
 {
-    private const int FirstNeighbours = 3;
-    private const int MinRejected = 16_384;
+    private const int InitialSyncPeerCount = 3;
+    private const int MinRejectedIds = 16_384;
 
     // The ids are cached only for the few calls of one sync, because a million ids take 32 MB.
-    private static readonly TimeSpan IdsLifetime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan IdCacheRetention = TimeSpan.FromSeconds(5);
 
     private readonly string _taskType;
     private readonly TrajectoryServices _services;
@@ -30,14 +30,14 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
     private readonly List<(IActorRef ReplyTo, SetSyncRequest Request)> _deferredRequests = [];
     private readonly Predicate<SignedEnvelope> _isValid;
     private readonly CancellationTokenSource _stopped = new();
-    private SharedEnvelopes _others = SharedEnvelopes.Unknown;
+    private SharedEnvelopes _sharedEnvelopes = SharedEnvelopes.Unknown;
 
     // The ids of envelopes that a sync fetched but that were not stored, because they were invalid or were immediately evicted from the playbook or the
     // credits.
-    private RejectedIds _rejected = RejectedIds.None(MinRejected);
+    private RejectedIds _rejected = RejectedIds.None(MinRejectedIds);
 
     // Loaded from disk on demand and invalidated on every change.
-    private Task<RunIds>? _ids;
+    private Task<RunIds>? _cachedIds;
 
     /// <param name="taskType">The task type.</param>
     /// <param name="services">The actor's dependencies.</param>
@@ -55,11 +55,11 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         Receive<TrajectoryMessages.RunsStored>(OnRunsStored);
         Receive<RejectedEnvelopes>(rejected =>
         {
-            _rejected = _rejected.Add(IdSet.Of(rejected.Ids.Select(Convert.FromHexString)));
-            _ids = null;
+            _rejected = _rejected.Add(IdSet.Of(rejected.GetCachedIds.Select(Convert.FromHexString)));
+            _cachedIds = null;
         });
-        ReceivesOfNeighbours();
-        ReceivesOfTaskType();
+        RegisterNeighborHandlers();
+        RegisterTaskTypeHandlers();
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -70,85 +70,85 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         _stopped.Dispose();
     }
 
-    private void ReceivesOfNeighbours()
+    private void RegisterNeighborHandlers()
     {
         Receive<TrajectoryMessages.Followed>(_ =>
         {
-            var peers = _services.Neighbours.Connected.ToArray();
+            var peers = _services.Sync.Connected.ToArray();
             _services.Random.Shuffle(peers);
-            foreach (var peer in peers.Take(FirstNeighbours))
+            foreach (var peer in peers.Take(InitialSyncPeerCount))
             {
                 _schedule.Add(peer);
             }
 
-            CompareNext();
-            ScheduleComparison();
+            StartNextSync();
+            ScheduleSync();
         });
-        Receive<TrajectoryMessages.NeighbourConnected>(connected =>
+        Receive<TrajectoryMessages.NeighborConnected>(connected =>
         {
             _schedule.Add(connected.Peer);
-            CompareNext();
+            StartNextSync();
         });
-        Receive<ComparisonDue>(_ =>
+        Receive<SyncDue>(_ =>
         {
-            if (_schedule.IsEmpty && _services.Neighbours.Connected.ToArray() is { Length: > 0 } peers)
+            if (_schedule.IsEmpty && _services.Sync.Connected.ToArray() is { Length: > 0 } peers)
             {
                 _schedule.Add(peers[_services.Random.Next(peers.Length)]);
             }
 
-            CompareNext();
-            ScheduleComparison();
+            StartNextSync();
+            ScheduleSync();
         });
-        Receive<TrajectoryMessages.Compare>(compare => Answer(compare.Request, Sender));
-        Receive<Compared>(OnCompared);
-        Receive<ForgetIds>(_ => _ids = null);
+        Receive<TrajectoryMessages.HandleSyncRequest>(compare => HandleSyncRequest(compare.Request, Sender));
+        Receive<SyncCompleted>(OnSyncCompleted);
+        Receive<ClearIdCache>(_ => _cachedIds = null);
     }
 
-    private void ReceivesOfTaskType()
+    private void RegisterTaskTypeHandlers()
     {
-        Receive<TrajectoryMessages.SharedEnvelopesChanged>(also =>
+        Receive<TrajectoryMessages.SharedEnvelopesChanged>(changed =>
         {
-            _others = _others.WithActive(also.Envelopes);
-            _ids = null;
-            var later = _deferredRequests.ToList();
+            _sharedEnvelopes = _sharedEnvelopes.WithActive(changed.Envelopes);
+            _cachedIds = null;
+            var pending = _deferredRequests.ToList();
             _deferredRequests.Clear();
-            later.ForEach(deferred => Answer(deferred.Request, deferred.ReplyTo));
+            pending.ForEach(deferred => HandleSyncRequest(deferred.Request, deferred.ReplyTo));
             if (!_schedule.IsEmpty)
             {
-                CompareNext();
+                StartNextSync();
             }
         });
         Receive<TrajectoryMessages.DeliverDeferred>(_ =>
         {
-            foreach (var ofOneType in _others.Deferred.GroupBy(envelope => envelope.Type))
+            foreach (var group in _sharedEnvelopes.Deferred.GroupBy(envelope => envelope.Type))
             {
-                Context.Parent.Tell(new TrajectoryMessages.ReceivedEnvelopes([.. ofOneType], null));
+                Context.Parent.Tell(new TrajectoryMessages.ReceivedEnvelopes([.. group], null));
             }
 
-            _others = _others.WithoutDeferred();
-            _ids = null;
+            _sharedEnvelopes = _sharedEnvelopes.WithoutDeferred();
+            _cachedIds = null;
             Context.Parent.Tell(new TrajectoryMessages.DeferredDelivered());
         });
-        Receive<TrajectoryMessages.OwnRunStored>(_ => _ids = null);
-        Receive<TrajectoryMessages.Passivated>(_ => _others = _others.Passivated());
+        Receive<TrajectoryMessages.LocalRunStored>(_ => _cachedIds = null);
+        Receive<TrajectoryMessages.Passivated>(_ => _sharedEnvelopes = _sharedEnvelopes.Passivate());
     }
 
     private void OnIngest(TrajectoryMessages.Ingest message)
     {
-        if (KeptTrajectory.ReadShared(message.Envelope, _taskType, out _) is { } run)
+        if (StoredTrajectory.ReadRemote(message.Envelope, _taskType, out _) is { } run)
         {
             _services
-                .Store.KeepAsync(_taskType, message.Envelope, run)
-                .PipeTo(Self, success: outcome => new TrajectoryMessages.RunsStored(outcome == KeepOutcome.Kept ? [run] : []));
+                .Store.AddAsync(_taskType, message.Envelope, run)
+                .PipeTo(Self, success: outcome => new TrajectoryMessages.RunsStored(outcome == RunWriteResult.Stored ? [run] : []));
         }
     }
 
     private void OnDefer(TrajectoryMessages.Defer message)
     {
         var (envelopes, replyTo) = (message.Received.Envelopes, message.Received.ReplyTo ?? ActorRefs.Nobody);
-        _others = envelopes.Aggregate(_others, (others, envelope) => others.Defer(envelope));
-        _ids = null;
-        if (_others.Deferred.Count >= SharedEnvelopes.MaxDeferred)
+        _sharedEnvelopes = envelopes.Aggregate(_sharedEnvelopes, (shared, envelope) => shared.Defer(envelope));
+        _cachedIds = null;
+        if (_sharedEnvelopes.Deferred.Count >= SharedEnvelopes.MaxDeferred)
         {
             Context.Parent.Tell(new TrajectoryMessages.ActivationRequested());
             replyTo.Tell(new Refusal(ErrorCodes.RateLimited, "Too many records are waiting for the task type to become active. Send the remaining records later."));
@@ -163,15 +163,15 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
     {
         if (stored.Runs.Count > 0)
         {
-            _ids = null;
+            _cachedIds = null;
             Context.Parent.Tell(stored);
         }
     }
 
-    private void ScheduleComparison() =>
-        Timers.StartSingleTimer(nameof(ComparisonDue), ComparisonDue.Instance, _services.SyncInterval * (0.5 + _services.Random.NextDouble()));
+    private void ScheduleSync() =>
+        Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, _services.SyncInterval * (0.5 + _services.Random.NextDouble()));
 
-    private void CompareNext()
+    private void StartNextSync()
     {
         if (_schedule.IsRunning)
         {
@@ -184,34 +184,34 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
             return;
         }
 
-        if (!_others.IsKnown)
+        if (!_sharedEnvelopes.IsKnown)
         {
             Context.Parent.Tell(new TrajectoryMessages.ActivationRequested());
             return;
         }
 
         var peer = _schedule.Begin()!;
-        CompareAsync(peer, Ids(), Self, Context.Parent, _stopped.Token)
-            .PipeTo(Self, success: failure => new Compared(peer, failure), failure: e => new Compared(peer, e.Message));
+        SyncAsync(peer, GetCachedIds(), Self, Context.Parent, _stopped.Token)
+            .PipeTo(Self, success: failure => new SyncCompleted(peer, failure), failure: e => new SyncCompleted(peer, e.Message));
     }
 
-    private void OnCompared(Compared compared)
+    private void OnSyncCompleted(SyncCompleted completed)
     {
         _schedule.End();
-        if (compared.Failure is not null)
+        if (completed.Failure is not null)
         {
-            _log.Info("Sync of task type {0} with peer {1} did not complete: {2}", _taskType, compared.Peer, compared.Failure);
+            _log.Info("Sync of task type {0} with peer {1} did not complete: {2}", _taskType, completed.Peer, completed.Failure);
         }
 
-        CompareNext();
+        StartNextSync();
     }
 
     /// <summary>Replies to a neighbor's sync request, activating the task type first if necessary.</summary>
-    private void Answer(SetSyncRequest request, IActorRef replyTo)
+    private void HandleSyncRequest(SetSyncRequest request, IActorRef replyTo)
     {
-        if (_others.IsKnown && !request.Want.Any(id => _others.IsPassivated(Convert.ToHexStringLower(id.Span))))
+        if (_sharedEnvelopes.IsKnown && !request.Want.Any(id => _sharedEnvelopes.IsPassivated(Convert.ToHexStringLower(id.Span))))
         {
-            AnswerAsync(request, request.Prefixes.Count > 0 ? Ids() : Task.FromResult(new RunIds(IdSet.Empty, IdSet.Empty)), _others).PipeTo(replyTo);
+            CreateReplyAsync(request, request.Prefixes.Count > 0 ? GetCachedIds() : Task.FromResult(new RunIds(IdSet.Empty, IdSet.Empty)), _sharedEnvelopes).PipeTo(replyTo);
         }
         else
         {
@@ -221,31 +221,31 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         }
     }
 
-    private Task<RunIds> Ids()
+    private Task<RunIds> GetCachedIds()
     {
-        Timers.StartSingleTimer(nameof(ForgetIds), ForgetIds.Instance, IdsLifetime);
-        if (_ids is { IsFaulted: true })
+        Timers.StartSingleTimer(nameof(ClearIdCache), ClearIdCache.Instance, IdCacheRetention);
+        if (_cachedIds is { IsFaulted: true })
         {
-            _ids = null;
+            _cachedIds = null;
         }
 
-        return _ids ??= IdsAsync(_others, _rejected.All);
+        return _cachedIds ??= LoadIdsAsync(_sharedEnvelopes, _rejected.All);
     }
 
-    private async Task<RunIds> IdsAsync(SharedEnvelopes others, IdSet rejected)
+    private async Task<RunIds> LoadIdsAsync(SharedEnvelopes shared, IdSet rejected)
     {
-        var (runs, also) = (await _services.Store.IdsAsync(_taskType).ConfigureAwait(false), IdSet.Of(others.Ids.Select(Convert.FromHexString)));
-        return new RunIds(runs.Named.With(also), runs.Held.With(also).With(rejected));
+        var (runs, sharedIds) = (await _services.Store.GetIdsAsync(_taskType).ConfigureAwait(false), IdSet.Of(shared.Ids.Select(Convert.FromHexString)));
+        return new RunIds(runs.Advertised.With(sharedIds), runs.Known.With(sharedIds).With(rejected));
     }
 
-    private async Task<SetSyncReply> AnswerAsync(SetSyncRequest request, Task<RunIds> ids, SharedEnvelopes others)
+    private async Task<SetSyncReply> CreateReplyAsync(SetSyncRequest request, Task<RunIds> ids, SharedEnvelopes shared)
     {
         var reply = new SetSyncReply();
         if (request.Prefixes.Count > 0)
         {
             // This can hash megabytes of ids, so run it on the thread pool to keep the actor responsive.
-            var named = (await ids.ConfigureAwait(false)).Named;
-            await Task.Run(() => SetReconciliation.Describe(named, request, reply)).ConfigureAwait(false);
+            var advertised = (await ids.ConfigureAwait(false)).Advertised;
+            await Task.Run(() => SetReconciliation.Describe(advertised, request, reply)).ConfigureAwait(false);
         }
 
         if (request.Want.Count == 0)
@@ -255,11 +255,11 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
 
         var wanted = request.Want.Select(id => id.ToByteArray()).ToList();
         var (runs, lookedFor) = await _services.Store.FindAsync(_taskType, wanted, SetReconciliation.MaxReplyBytes).ConfigureAwait(false);
-        var kept = runs.ToDictionary(envelope => envelope.Id, StringComparer.Ordinal);
+        var runsById = runs.ToDictionary(envelope => envelope.Id, StringComparer.Ordinal);
         var bytes = 0;
         foreach (var id in wanted.Take(lookedFor).Select(Convert.ToHexStringLower))
         {
-            if ((kept.GetValueOrDefault(id) ?? others.Find(id)) is { } envelope)
+            if ((runsById.GetValueOrDefault(id) ?? shared.Find(id)) is { } envelope)
             {
                 bytes += envelope.Bytes.Length;
                 if (bytes > SetReconciliation.MaxReplyBytes && reply.Envelopes.Count > 0)
@@ -277,17 +277,17 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
     }
 
     /// <summary>The ids of envelopes that a sync fetched but that were not stored. These envelopes are not requested again.</summary>
-    private sealed record RejectedEnvelopes(IReadOnlyList<string> Ids);
+    private sealed record RejectedEnvelopes(IReadOnlyList<string> GetCachedIds);
 
-    private sealed record Compared(PeerId Peer, string? Failure);
+    private sealed record SyncCompleted(PeerId Peer, string? Failure);
 
-    private sealed class ComparisonDue
+    private sealed class SyncDue
     {
-        public static ComparisonDue Instance { get; } = new();
+        public static SyncDue Instance { get; } = new();
     }
 
-    private sealed class ForgetIds
+    private sealed class ClearIdCache
     {
-        public static ForgetIds Instance { get; } = new();
+        public static ClearIdCache Instance { get; } = new();
     }
 }

@@ -18,7 +18,7 @@ internal static class TrajectoryMessages
     public sealed record Followed;
 
     /// <summary>Notifies the exchange actor that a peer has connected, which starts a sync with that peer.</summary>
-    public sealed record NeighbourConnected(PeerId Peer);
+    public sealed record NeighborConnected(PeerId Peer);
 
     /// <summary>Gives the exchange actor the current envelopes, other than runs, to share with neighbors. Sent only while the task type is active.</summary>
     public sealed record SharedEnvelopesChanged(IReadOnlyList<SignedEnvelope> Envelopes);
@@ -32,37 +32,37 @@ internal static class TrajectoryMessages
     public sealed record DeferredDelivered;
 
     /// <summary>Notifies the exchange actor that a local run was stored, which invalidates its cached ids.</summary>
-    public sealed record OwnRunStored;
+    public sealed record LocalRunStored;
 
     /// <summary>Notifies the exchange actor that the task type was passivated.</summary>
     public sealed record Passivated;
 
     /// <summary>Delivers a neighbor's set reconciliation request to the exchange actor. The reply is a <see cref="SetSyncReply"/>.</summary>
-    public sealed record Compare(SetSyncRequest Request);
+    public sealed record HandleSyncRequest(SetSyncRequest Request);
 
     /// <summary>Notifies the parent, and through it the trajectory actor, that runs from other peers were written to disk.</summary>
-    public sealed record RunsStored(IReadOnlyList<KeptTrajectory> Runs);
+    public sealed record RunsStored(IReadOnlyList<StoredTrajectory> Runs);
 
     /// <summary>Asks the parent to activate the task type, in order to answer a neighbor's request or to ingest deferred envelopes.</summary>
     public sealed record ActivationRequested;
 
     /// <summary>Notifies the parent of the current working set. First sent when the runs have been loaded from disk.</summary>
     /// <param name="BestFirst">The runs in the working set, best first.</param>
-    /// <param name="Footprint">The approximate memory usage of the runs in bytes.</param>
-    public sealed record ExperienceChanged(IReadOnlyList<KeptTrajectory> BestFirst, long Footprint);
+    /// <param name="EstimatedBytes">The approximate memory usage of the runs in bytes.</param>
+    public sealed record WorkingSetChanged(IReadOnlyList<StoredTrajectory> BestFirst, long EstimatedBytes);
 
     /// <summary>
     /// Notifies the parent that a local run is on disk, and identifies the run's contexts. This message is redelivered after a crash until
-    /// <see cref="OwnRunReflected"/> is received, so handlers must be idempotent.
+    /// <see cref="LocalRunReflected"/> is received, so handlers must be idempotent.
     /// </summary>
-    public sealed record OwnRunKept(KeptTrajectory Run, RunOrigin Origin)
+    public sealed record LocalRunRecorded(StoredTrajectory Run, RunOrigin Origin)
     {
         /// <summary>Whether this message may be a redelivery.</summary>
         public bool IsRepeated { get; init; }
     }
 
     /// <summary>Notifies the trajectory actor and the context actor that the reflection on a local run is persisted, so the run is not redelivered.</summary>
-    public sealed record OwnRunReflected(string TrajectoryId);
+    public sealed record LocalRunReflected(string TrajectoryId);
 
     /// <summary>Asks the parent to follow the task type.</summary>
     public sealed record FollowRequested;

@@ -12,7 +12,7 @@ internal static class TrajectoryRedaction
     public static IReadOnlyList<Replacement> Apply(Trajectory run)
     {
         var replacements = new List<Replacement>();
-        string Clean(string field, string text)
+        string Redact(string field, string text)
         {
             var redacted = Redaction.Scan(text);
             replacements.AddRange(
@@ -21,23 +21,23 @@ internal static class TrajectoryRedaction
             return redacted.Text;
         }
 
-        run.Input = Clean("input", run.Input);
-        run.Output = Clean("output", run.Output);
+        run.Input = Redact("input", run.Input);
+        run.Output = Redact("output", run.Output);
         for (var i = 0; i < run.Steps.Count; i++)
         {
             var step = run.Steps[i];
             if (step.Kind == StepKinds.Private)
             {
                 replacements.Add(new Replacement($"steps[{i}]", step.Kind, 1));
-                Hide(step);
+                RedactPrivateStep(step);
             }
 
-            step.Kind = Clean($"steps[{i}].kind", step.Kind);
-            step.Name = Clean($"steps[{i}].name", step.Name);
-            step.Thought = Clean($"steps[{i}].thought", step.Thought);
-            step.Input = Clean($"steps[{i}].input", step.Input);
-            step.Output = Clean($"steps[{i}].output", step.Output);
-            step.Error = Clean($"steps[{i}].error", step.Error);
+            step.Kind = Redact($"steps[{i}].kind", step.Kind);
+            step.Name = Redact($"steps[{i}].name", step.Name);
+            step.Thought = Redact($"steps[{i}].thought", step.Thought);
+            step.Input = Redact($"steps[{i}].input", step.Input);
+            step.Output = Redact($"steps[{i}].output", step.Output);
+            step.Error = Redact($"steps[{i}].error", step.Error);
         }
 
         return replacements;
@@ -46,7 +46,7 @@ internal static class TrajectoryRedaction
     /// <summary>
     /// Removes a private step's input, output and provider. Keeps the tool name, which is the same on every peer, the success flag and the error code.
     /// </summary>
-    private static void Hide(TrajectoryStep step)
+    private static void RedactPrivateStep(TrajectoryStep step)
     {
         step.Name = step.Name[(step.Name.LastIndexOf('/') + 1)..];
         (step.Input, step.Output) = ("", "");

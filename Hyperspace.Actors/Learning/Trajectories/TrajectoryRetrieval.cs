@@ -6,15 +6,15 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 internal static class TrajectoryRetrieval
 {
     /// <summary>Returns runs of any outcome, most similar first and then best first. Without an input, the runs are ordered by reward.</summary>
-    public static IReadOnlyList<KeptTrajectory> Query(IReadOnlyList<KeptTrajectory> bestFirst, string? input, int limit) =>
-        [.. Ranked(bestFirst, input).Take(limit)];
+    public static IReadOnlyList<StoredTrajectory> Query(IReadOnlyList<StoredTrajectory> bestFirst, string? input, int limit) =>
+        [.. RankBySimilarity(bestFirst, input).Take(limit)];
 
     /// <summary>
     /// Returns the runs in their original order, each with its similarity to the input, from 0 to 1. Without an input, every run has a similarity of 1.
     /// </summary>
-    public static IEnumerable<(KeptTrajectory Run, double Nearness)> Near(IReadOnlyList<KeptTrajectory> runs, string? input)
+    public static IEnumerable<(StoredTrajectory Run, double Nearness)> ScoreSimilarity(IReadOnlyList<StoredTrajectory> runs, string? input)
     {
-        var query = Terms.HashesOf(Terms.Of(input));
+        var query = InputTerms.ComputeHashes(InputTerms.Extract(input));
         if (query.Length == 0)
         {
             return runs.Select(run => (run, 1.0));
@@ -27,16 +27,16 @@ internal static class TrajectoryRetrieval
         }
 
         double Weight(uint term) => Math.Pow(Math.Log(1 + ((runs.Count + 1.0) / (frequency.GetValueOrDefault(term) + 0.5))), 2);
-        var wanted = query.ToHashSet();
+        var queryTerms = query.ToHashSet();
         var queryNorm = Math.Sqrt(query.Sum(Weight));
 
         // Round so that floating-point noise does not break ties.
         return runs.Select(run =>
-            (run, Math.Round(run.Terms.Where(wanted.Contains).Sum(Weight) / (queryNorm * Math.Max(1e-9, Math.Sqrt(run.Terms.Sum(Weight)))), 3))
+            (run, Math.Round(run.Terms.Where(queryTerms.Contains).Sum(Weight) / (queryNorm * Math.Max(1e-9, Math.Sqrt(run.Terms.Sum(Weight)))), 3))
         );
     }
 
     // The sort is stable, so equally similar runs stay in best-first order.
-    private static IEnumerable<KeptTrajectory> Ranked(IReadOnlyList<KeptTrajectory> bestFirst, string? input) =>
-        Near(bestFirst, input).OrderByDescending(near => near.Nearness).Select(near => near.Run);
+    private static IEnumerable<StoredTrajectory> RankBySimilarity(IReadOnlyList<StoredTrajectory> bestFirst, string? input) =>
+        ScoreSimilarity(bestFirst, input).OrderByDescending(near => near.Nearness).Select(near => near.Run);
 }

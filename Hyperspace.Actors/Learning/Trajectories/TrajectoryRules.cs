@@ -27,11 +27,11 @@ public static class TrajectoryRules
     /// <summary>The maximum size of a run's envelope in bytes.</summary>
     public const int MaxEnvelopeBytes = 256 * 1024;
 
-    /// <summary>The maximum size in bytes of a run's envelope from another peer. Authors truncate larger runs (see <see cref="CompactRecord"/>).</summary>
-    public const int MaxSharedBytes = 16 * 1024;
+    /// <summary>The maximum size in bytes of a run's envelope from another peer. Authors truncate larger runs (see <see cref="RunCompaction"/>).</summary>
+    public const int MaxSharedEnvelopeBytes = 16 * 1024;
 
     /// <summary>The maximum duration of a step.</summary>
-    public static readonly TimeSpan MaxDuration = TimeSpan.FromDays(30);
+    public static readonly TimeSpan MaxStepDuration = TimeSpan.FromDays(30);
 
     private const int IdBytes = 32;
     private const long MaxUnixMs = 253_402_300_799_999;
@@ -46,14 +46,14 @@ public static class TrajectoryRules
     public static bool IsTrajectoryId(string? text) => text is { Length: 2 * IdBytes } && text.All(char.IsAsciiHexDigitLower);
 
     /// <summary>Returns the refusal for a task type that fails <see cref="IsTaskType"/>.</summary>
-    public static Refusal BadTaskType() => TaskTypes.CreateRefusal();
+    public static Refusal InvalidTaskType() => TaskTypes.CreateRefusal();
 
     /// <summary>Validates a run. Returns a refusal, or null if the run is valid.</summary>
-    public static Refusal? Check(Trajectory run)
+    public static Refusal? Validate(Trajectory run)
     {
         if (!IsTaskType(run.TaskType))
         {
-            return BadTaskType();
+            return InvalidTaskType();
         }
 
         // The negated form also rejects NaN.
@@ -84,52 +84,52 @@ public static class TrajectoryRules
 
         return run.Steps.Count > MaxSteps
             ? TooLarge($"The run has {run.Steps.Count} steps; the maximum is {MaxSteps}. Record only the relevant steps.")
-            : TextOf("input", run.Input)
-                ?? TextOf("output", run.Output)
-                ?? CheckSession(run.SessionId)
-                ?? run.Steps.Select(CheckStep).FirstOrDefault(r => r is not null);
+            : ValidateText("input", run.Input)
+                ?? ValidateText("output", run.Output)
+                ?? ValidateSessionId(run.SessionId)
+                ?? run.Steps.Select(ValidateStep).FirstOrDefault(r => r is not null);
     }
 
     /// <summary>Validates a session id. Returns a refusal, or null if the id is valid.</summary>
-    public static Refusal? CheckSession(string? sessionId) => NameOf("sessionId", sessionId ?? "");
+    public static Refusal? ValidateSessionId(string? sessionId) => ValidateName("sessionId", sessionId ?? "");
 
     /// <summary>Validates the size of an envelope. Returns a refusal, or null if the size is within the limit.</summary>
-    public static Refusal? CheckSize(int envelopeBytes) =>
+    public static Refusal? ValidateSize(int envelopeBytes) =>
         envelopeBytes <= MaxEnvelopeBytes
             ? null
             : TooLarge($"The signed run is {envelopeBytes} bytes; the maximum is {MaxEnvelopeBytes}. Shorten the inputs and outputs.");
 
-    private static Refusal? CheckStep(TrajectoryStep step, int index)
+    private static Refusal? ValidateStep(TrajectoryStep step, int index)
     {
-        var at = $"steps[{index}].";
+        var prefix = $"steps[{index}].";
         if (step.Kind.Length == 0 || step.Name.Length == 0)
         {
-            return Invalid($"{at}kind and {at}name must not be empty.");
+            return Invalid($"{prefix}kind and {prefix}name must not be empty.");
         }
 
         if (step.CostMicro > Amount.MaxMicroUnits || (step.Currency.Length > 0 && !Currency.TryParse(step.Currency, out _)))
         {
             return new Refusal(
                 ErrorCodes.InvalidAmount,
-                $"Invalid {at}cost: expected at most {Amount.MaxMicroUnits} micro-units of a valid currency, such as USDC."
+                $"Invalid {prefix}cost: expected at most {Amount.MaxMicroUnits} micro-units of a valid currency, such as USDC."
             );
         }
 
-        return step.DurationUs > (ulong)MaxDuration.TotalMicroseconds
-            ? Invalid($"{at}duration exceeds the maximum of {MaxDuration.TotalDays:0} days.")
-            : Limit(at + "kind", step.Kind, MaxKindBytes)
-                ?? NameOf(at + "name", step.Name)
-                ?? TextOf(at + "thought", step.Thought)
-                ?? TextOf(at + "input", step.Input)
-                ?? TextOf(at + "output", step.Output)
-                ?? TextOf(at + "error", step.Error);
+        return step.DurationUs > (ulong)MaxStepDuration.TotalMicroseconds
+            ? Invalid($"{prefix}duration exceeds the maximum of {MaxStepDuration.TotalDays:0} days.")
+            : ValidateLength(prefix + "kind", step.Kind, MaxKindBytes)
+                ?? ValidateName(prefix + "name", step.Name)
+                ?? ValidateText(prefix + "thought", step.Thought)
+                ?? ValidateText(prefix + "input", step.Input)
+                ?? ValidateText(prefix + "output", step.Output)
+                ?? ValidateText(prefix + "error", step.Error);
     }
 
-    private static Refusal? TextOf(string field, string text) => Limit(field, text, MaxTextBytes);
+    private static Refusal? ValidateText(string field, string text) => ValidateLength(field, text, MaxTextBytes);
 
-    private static Refusal? NameOf(string field, string text) => Limit(field, text, MaxNameBytes);
+    private static Refusal? ValidateName(string field, string text) => ValidateLength(field, text, MaxNameBytes);
 
-    private static Refusal? Limit(string field, string text, int max) =>
+    private static Refusal? ValidateLength(string field, string text, int max) =>
         text.Length > max || Encoding.UTF8.GetByteCount(text) > max ? TooLarge($"{field} exceeds the maximum of {max} bytes. Shorten the value.") : null;
 
     private static Refusal Invalid(string message) => new(ErrorCodes.InvalidParams, message);

@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <param name="Identity">This peer's identity, which signs local runs.</param>
 /// <param name="Clock">The clock for envelope timestamps.</param>
 /// <param name="Time">The time source for validating envelopes.</param>
-/// <param name="Neighbours">The client that syncs with neighbors.</param>
+/// <param name="Sync">The client that syncs with neighbors.</param>
 /// <param name="Store">The store for runs.</param>
 /// <param name="Bodies">The service that fetches the full bodies of compact runs.</param>
 /// <param name="SyncInterval">The average interval between syncs of a task type with a neighbor.</param>
@@ -16,9 +16,9 @@ internal sealed record TrajectoryServices(
     PeerIdentity Identity,
     HybridClock Clock,
     TimeProvider Time,
-    SyncClient Neighbours,
+    SyncClient Sync,
     IExperienceStore Store,
-    RunBodies Bodies,
+    RunBodyService Bodies,
     TimeSpan SyncInterval,
     Random Random
 );

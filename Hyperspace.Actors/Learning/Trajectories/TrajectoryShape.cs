@@ -12,7 +12,7 @@ internal static class TrajectoryShape
     /// Returns a lowercase hex hash that is equal for runs that took the same steps with the same inputs. A compact record has a unique shape, because its
     /// steps are incomplete.
     /// </summary>
-    public static string Of(Trajectory run)
+    public static string Compute(Trajectory run)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         Span<byte> length = stackalloc byte[sizeof(int)];

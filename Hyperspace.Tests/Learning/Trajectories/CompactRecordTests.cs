@@ -14,13 +14,13 @@ public class CompactRecordTests
     {
         var run = Random(new Random(seed));
         var before = run.Clone();
-        var (record, body) = CompactRecord.Of(run);
+        var (record, body) = RunCompaction.Compact(run);
         Assert.Equal(before, run);
-        Assert.InRange(record.CalculateSize(), 1, CompactRecord.MaxBytes);
-        Assert.Null(TrajectoryRules.Check(record));
+        Assert.InRange(record.CalculateSize(), 1, RunCompaction.MaxBytes);
+        Assert.Null(TrajectoryRules.Validate(record));
         (record.Tries, record.Successes) = (TrajectoryRules.MaxTries, TrajectoryRules.MaxTries);
         Assert.InRange(Runs.Seal(1, EnvelopeTypes.Trajectory, record).Bytes.Length, 1, 16 * 1024);
-        var (again, none) = CompactRecord.Of(record);
+        var (again, none) = RunCompaction.Compact(record);
         Assert.Same(record, again);
         Assert.Null(none);
         if (body is null)
@@ -31,7 +31,7 @@ public class CompactRecordTests
 
         Assert.Equal(SHA256.HashData(body.Bytes.Span), record.BodyHash.ToByteArray());
         Assert.Equal((ulong)body.Bytes.Length, record.BodyBytes);
-        Assert.Equal(before, RunBodies.Read(record, body.Bytes).Whole);
+        Assert.Equal(before, RunBodyService.ParseBody(record, body.Bytes).Whole);
     }
 
     [Fact]
@@ -43,13 +43,13 @@ public class CompactRecordTests
             Input = new string('i', 100),
             Steps = { Runs.Call("t", new string('x', 14_000)) },
         };
-        run.Output = new string('o', CompactRecord.MaxBytes - run.CalculateSize() - 3);
-        Assert.Equal(CompactRecord.MaxBytes, run.CalculateSize());
-        Assert.Null(CompactRecord.Of(run).Body);
+        run.Output = new string('o', RunCompaction.MaxBytes - run.CalculateSize() - 3);
+        Assert.Equal(RunCompaction.MaxBytes, run.CalculateSize());
+        Assert.Null(RunCompaction.Compact(run).Body);
         run.Output += "o";
-        var (record, body) = CompactRecord.Of(run);
+        var (record, body) = RunCompaction.Compact(run);
         Assert.NotNull(body);
-        Assert.Equal((run.Input, CompactRecord.MaxHeadBytes), (record.Input, record.Steps[0].Input.Length + 2));
+        Assert.Equal((run.Input, RunCompaction.MaxFieldBytes), (record.Input, record.Steps[0].Input.Length + 2));
     }
 
     [Theory]
@@ -60,7 +60,7 @@ public class CompactRecordTests
     [InlineData("😀😀", 6, "…")]
     [InlineData("abc", 2, "")]
     [InlineData("", 0, "")]
-    public void Truncation_does_not_split_characters(string text, int max, string head) => Assert.Equal(head, CompactRecord.Head(text, max));
+    public void Truncation_does_not_split_characters(string text, int max, string head) => Assert.Equal(head, RunCompaction.Truncate(text, max));
 
     [Theory]
     [InlineData("reward")]
@@ -77,8 +77,8 @@ public class CompactRecordTests
             Output = new string('o', 16_000),
             Steps = { Runs.Call("t", "x"), Runs.Call("t", "y") },
         };
-        var record = CompactRecord.Of(run).Record;
-        Assert.NotNull(RunBodies.Read(record, Google.Protobuf.MessageExtensions.ToByteArray(run)).Whole);
+        var record = RunCompaction.Compact(run).Record;
+        Assert.NotNull(RunBodyService.ParseBody(record, Google.Protobuf.MessageExtensions.ToByteArray(run)).Whole);
         switch (what)
         {
             case "reward":
@@ -95,7 +95,7 @@ public class CompactRecordTests
                 break;
         }
 
-        var (whole, refusal) = RunBodies.Read(record, what == "noise" ? new byte[] { 0xff, 0xff } : Google.Protobuf.MessageExtensions.ToByteArray(run));
+        var (whole, refusal) = RunBodyService.ParseBody(record, what == "noise" ? new byte[] { 0xff, 0xff } : Google.Protobuf.MessageExtensions.ToByteArray(run));
         Assert.Null(whole);
         Assert.NotNull(refusal);
     }

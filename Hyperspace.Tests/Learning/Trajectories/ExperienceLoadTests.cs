@@ -12,11 +12,11 @@ public class ExperienceLoadTests
     [InlineData(3)]
     public async Task Runs_loaded_after_a_restart_match_the_previous_working_set(int seed)
     {
-        var limits = new TrajectoryLimits(Runs: 6, Failures: 3, LargeRuns: 2, LargeFailures: 1, SmallBytes: 400)
+        var limits = new TrajectoryLimits(MaxRuns: 6, MaxFailures: 3, MaxLargeRuns: 2, MaxLargeFailures: 1, MaxSmallEnvelopeBytes: 400)
         {
-            PerGoal = 2,
-            Repairs = 3,
-            LargeRepairs = 1,
+            MaxPerGoal = 2,
+            MaxRepairs = 3,
+            MaxLargeRepairs = 1,
         };
         var folder = Directory.CreateTempSubdirectory("hyperspace-load-").FullName;
         var self = Runs.Author(0).PeerId.ToString();
@@ -40,13 +40,13 @@ public class ExperienceLoadTests
 
             await using var again = new ExperienceStore(folder, self, new ExperienceLimits(), NullLogger.Instance, IsProven);
             var read = (await again.LoadAsync(Runs.TaskType, limits)).Aggregate(TrajectoryState.Empty(self, limits, IsProven), (state, envelope) =>
-                state.Add(KeptTrajectory.Read(envelope, Runs.TaskType, out _)!)
+                state.Add(StoredTrajectory.Read(envelope, Runs.TaskType, out _)!)
             );
             Assert.Equal(kept.BestFirst.Select(run => run.Id), read.BestFirst.Select(run => run.Id));
         }
         finally
         {
-            ExperienceFile.Release(Path.Combine(folder, ExperienceFile.FileName));
+            ExperienceFile.ClearConnectionPool(Path.Combine(folder, ExperienceFile.FileName));
             Directory.Delete(folder, recursive: true);
         }
 

@@ -24,16 +24,16 @@ public sealed class ExperienceStoreTests : IDisposable
         var run = Runs.Sealed(2, 1.0, "yamux", 1);
         await using (var store = Open())
         {
-            Assert.Equal(KeepOutcome.Kept, await store.KeepAsync(run));
-            Assert.Equal(KeepOutcome.Known, await store.KeepAsync(run));
+            Assert.Equal(RunWriteResult.Stored, await store.KeepAsync(run));
+            Assert.Equal(RunWriteResult.AlreadyExists, await store.KeepAsync(run));
         }
 
         await using var again = Open();
         var loaded = Assert.Single(await again.LoadAsync(Runs.TaskType, TrajectoryLimits.Default));
         Assert.Equal(run.Bytes.ToArray(), loaded.Bytes.ToArray());
-        var ids = (await again.IdsAsync(Runs.TaskType)).Named;
+        var ids = (await again.GetIdsAsync(Runs.TaskType)).Advertised;
         Assert.Equal((1, true), (ids.Count, Has(ids, run)));
-        Assert.Equal(0, (await again.IdsAsync("other")).Named.Count);
+        Assert.Equal(0, (await again.GetIdsAsync("other")).Advertised.Count);
         if (!OperatingSystem.IsWindows())
         {
             foreach (var file in Directory.GetFiles(_directory))
@@ -51,30 +51,30 @@ public sealed class ExperienceStoreTests : IDisposable
         await using (var store = Open(limits))
         {
             Assert.Equal(
-                KeepOutcome.Kept,
+                RunWriteResult.Stored,
                 await store.RecordAsync(Runs.TaskType, first, Runs.Kept(first), new RunOrigin("ctx_1", new SessionId("ses_1")), null)
             );
-            Assert.Equal(KeepOutcome.Kept, await store.RecordAsync(Runs.TaskType, second, Runs.Kept(second), new RunOrigin(null, null), null));
-            Assert.Equal(KeepOutcome.Known, await store.RecordAsync(Runs.TaskType, first, Runs.Kept(first), new RunOrigin("ctx_2", null), null));
+            Assert.Equal(RunWriteResult.Stored, await store.RecordAsync(Runs.TaskType, second, Runs.Kept(second), new RunOrigin(null, null), null));
+            Assert.Equal(RunWriteResult.AlreadyExists, await store.RecordAsync(Runs.TaskType, first, Runs.Kept(first), new RunOrigin("ctx_2", null), null));
         }
 
         await using var again = Open(limits);
-        Assert.Equal([Runs.TaskType], await again.UnfinishedTaskTypesAsync());
+        Assert.Equal([Runs.TaskType], await again.GetUnfinishedTaskTypesAsync());
         Assert.Equal(
             [(first.Id, new RunOrigin("ctx_1", new SessionId("ses_1"))), (second.Id, new RunOrigin(null, null))],
-            (await again.UnfinishedAsync(Runs.TaskType)).Select(run => (run.Envelope.Id, run.Origin))
+            (await again.GetUnfinishedAsync(Runs.TaskType)).Select(run => (run.Envelope.Id, run.Origin))
         );
-        Assert.Empty(await again.UnfinishedAsync("other"));
+        Assert.Empty(await again.GetUnfinishedAsync("other"));
         for (var i = 0; i < 64; i++)
         {
             await again.KeepAsync(Runs.Sealed(1, 1.0, $"better {i}", i));
         }
 
-        Assert.Equal(KeepOutcome.Kept, await again.FinishAsync(Runs.TaskType, first.Id));
-        Assert.Equal(KeepOutcome.Known, await again.FinishAsync(Runs.TaskType, first.Id));
-        Assert.Equal(second.Id, Assert.Single(await again.UnfinishedAsync(Runs.TaskType)).Envelope.Id);
+        Assert.Equal(RunWriteResult.Stored, await again.FinishAsync(Runs.TaskType, first.Id));
+        Assert.Equal(RunWriteResult.AlreadyExists, await again.FinishAsync(Runs.TaskType, first.Id));
+        Assert.Equal(second.Id, Assert.Single(await again.GetUnfinishedAsync(Runs.TaskType)).Envelope.Id);
         await again.KeepAsync(Runs.Sealed(1, 1.0, "one more", 100));
-        var ids = (await again.IdsAsync(Runs.TaskType)).Named;
+        var ids = (await again.GetIdsAsync(Runs.TaskType)).Advertised;
         Assert.Equal((false, true), (Has(ids, first), Has(ids, second)));
     }
 
@@ -110,9 +110,9 @@ public sealed class ExperienceStoreTests : IDisposable
         }
 
         await using var again = Open();
-        Assert.False(Has((await again.IdsAsync(Runs.TaskType)).Named, tried[^2]));
-        Assert.Equal(new Attempts(40, 1), (await again.AttemptsAsync(Runs.TaskType)).Find(Runs.Kept(tried[0]).Goal));
-        Assert.Null((await again.AttemptsAsync("other")).Find(Runs.Kept(tried[0]).Goal));
+        Assert.False(Has((await again.GetIdsAsync(Runs.TaskType)).Advertised, tried[^2]));
+        Assert.Equal(new Attempts(40, 1), (await again.GetAttemptsAsync(Runs.TaskType)).Find(Runs.Kept(tried[0]).Goal));
+        Assert.Null((await again.GetAttemptsAsync("other")).Find(Runs.Kept(tried[0]).Goal));
     }
 
     [Fact]
@@ -125,33 +125,33 @@ public sealed class ExperienceStoreTests : IDisposable
         }
 
         var path = Path.Combine(_directory, ExperienceFile.FileName);
-        using (var file = ExperienceFile.OpenToWrite(path))
+        using (var file = ExperienceFile.OpenWrite(path))
         using (var older = file.Command("ALTER TABLE unfinished DROP COLUMN session"))
         {
             older.ExecuteNonQuery();
         }
 
         await using var again = Open();
-        Assert.Equal(new RunOrigin("ctx_1", null), Assert.Single(await again.UnfinishedAsync(Runs.TaskType)).Origin);
+        Assert.Equal(new RunOrigin("ctx_1", null), Assert.Single(await again.GetUnfinishedAsync(Runs.TaskType)).Origin);
         var next = Runs.Sealed(1, 1.0, "noise");
-        Assert.Equal(KeepOutcome.Kept, await again.RecordAsync(Runs.TaskType, next, Runs.Kept(next), new RunOrigin(null, new SessionId("ses_1")), null));
+        Assert.Equal(RunWriteResult.Stored, await again.RecordAsync(Runs.TaskType, next, Runs.Kept(next), new RunOrigin(null, new SessionId("ses_1")), null));
     }
 
     [Fact]
     public async Task Loaded_subset_produces_the_same_state_as_all_runs()
     {
-        var small = new TrajectoryLimits(Runs: 6, Failures: 3, LargeRuns: 2, LargeFailures: 1, SmallBytes: 400);
+        var small = new TrajectoryLimits(MaxRuns: 6, MaxFailures: 3, MaxLargeRuns: 2, MaxLargeFailures: 1, MaxSmallEnvelopeBytes: 400);
         var runs = Enumerable
             .Range(0, 200)
             .Select(i => Runs.Sealed(i % 5, i * 7 % 11 / 10.0, $"goal {i / 5 % 4}" + (i % 6 == 0 ? new string('x', 300) : ""), i))
             .ToList();
         await using var store = Open();
         await Task.WhenAll(runs.Select(run => store.KeepAsync(run)));
-        var loaded = (await store.LoadAsync(Runs.TaskType, small)).Select(envelope => KeptTrajectory.Read(envelope, Runs.TaskType, out _)!).ToList();
+        var loaded = (await store.LoadAsync(Runs.TaskType, small)).Select(envelope => StoredTrajectory.Read(envelope, Runs.TaskType, out _)!).ToList();
         Assert.InRange(loaded.Count, 1, 48);
         Assert.Equal(Ids(runs.Select(run => Runs.Kept(run))), Ids(loaded));
 
-        IEnumerable<string> Ids(IEnumerable<KeptTrajectory> some) =>
+        IEnumerable<string> Ids(IEnumerable<StoredTrajectory> some) =>
             some.Aggregate(TrajectoryState.Empty(Self, small), (state, run) => state.Add(run)).BestFirst.Select(run => run.Id);
     }
 
@@ -168,7 +168,7 @@ public sealed class ExperienceStoreTests : IDisposable
             await Task.WhenAll(Enumerable.Range(batch * 20, 20).Select(i => store.KeepAsync(Runs.Sealed(3, 1.0, $"flood {i}", i))));
         }
 
-        var ids = (await store.IdsAsync(Runs.TaskType)).Named;
+        var ids = (await store.GetIdsAsync(Runs.TaskType)).Advertised;
         Assert.Equal((true, true), (Has(ids, own), Has(ids, other)));
         Assert.InRange(ids.Count, 20, 29);
     }
@@ -187,7 +187,7 @@ public sealed class ExperienceStoreTests : IDisposable
             await store.KeepAsync(Runs.Sealed(author, 1.0, "best", author));
         }
 
-        var ids = (await store.IdsAsync(Runs.TaskType)).Named;
+        var ids = (await store.GetIdsAsync(Runs.TaskType)).Advertised;
         Assert.Equal((4, false, true, true), (ids.Count, Has(ids, theirs[0]), Has(ids, theirs[1]), Has(ids, theirs[2])));
     }
 
@@ -201,8 +201,8 @@ public sealed class ExperienceStoreTests : IDisposable
             await store.KeepAsync(Sealed("small", batch), "small");
         }
 
-        Assert.Equal(10, (await store.IdsAsync("small")).Named.Count);
-        Assert.InRange((await store.IdsAsync("large")).Named.Count, 40, 64);
+        Assert.Equal(10, (await store.GetIdsAsync("small")).Advertised.Count);
+        Assert.InRange((await store.GetIdsAsync("large")).Advertised.Count, 40, 64);
 
         static SignedEnvelope Sealed(string taskType, int i) => Runs.Sealed(3, 0.5, $"goal {i}", i, taskType);
     }
@@ -213,9 +213,9 @@ public sealed class ExperienceStoreTests : IDisposable
         await using var store = Open(new ExperienceLimits { MaxRecordsPerAuthor = 8 });
         var runs = Enumerable.Range(0, 30).Select(i => Runs.Sealed(1, i / 30.0, $"goal {i}", i)).ToList();
         await Task.WhenAll(runs.Select(run => store.KeepAsync(run)));
-        var ids = await store.IdsAsync(Runs.TaskType);
-        Assert.Equal((8, 30), (ids.Named.Count, ids.Held.Count));
-        Assert.All(runs.TakeLast(8), best => Assert.True(Has(ids.Named, best)));
+        var ids = await store.GetIdsAsync(Runs.TaskType);
+        Assert.Equal((8, 30), (ids.Advertised.Count, ids.Known.Count));
+        Assert.All(runs.TakeLast(8), best => Assert.True(Has(ids.Advertised, best)));
     }
 
     [Fact]
@@ -224,16 +224,16 @@ public sealed class ExperienceStoreTests : IDisposable
         // // Simulates a neighbor with different limits or a different eviction threshold.
         await using var store = Open(new ExperienceLimits { MaxRecordsPerTaskType = 16 });
         var theirs = Enumerable.Range(0, 60).Select(i => Runs.Sealed(2 + (i % 5), i / 60.0, $"goal {i}", i)).ToList();
-        var comparison = Compare(await store.IdsAsync(Runs.TaskType));
+        var comparison = Compare(await store.GetIdsAsync(Runs.TaskType));
         Assert.Equal(theirs.Count, comparison.Count);
         await Task.WhenAll(theirs.Select(run => store.KeepAsync(run)));
-        var ids = await store.IdsAsync(Runs.TaskType);
-        Assert.InRange(ids.Named.Count, 16, 17);
+        var ids = await store.GetIdsAsync(Runs.TaskType);
+        Assert.InRange(ids.Advertised.Count, 16, 17);
         Assert.Empty(Compare(ids));
 
         List<Google.Protobuf.ByteString> Compare(RunIds mine)
         {
-            var (comparison, wanted) = (new SetReconciliation(Runs.TaskType, mine.Held), new List<Google.Protobuf.ByteString>());
+            var (comparison, wanted) = (new SetReconciliation(Runs.TaskType, mine.Known), new List<Google.Protobuf.ByteString>());
             while (comparison.Next() is { } request)
             {
                 wanted.AddRange(request.Want);
@@ -251,17 +251,17 @@ public sealed class ExperienceStoreTests : IDisposable
     {
         await using var store = Open();
         var (first, second) = (Runs.Sealed(2, 1.0, "first"), Runs.Sealed(2, 1.0, "second"));
-        Assert.Equal(KeepOutcome.Failed, await InTime(store.KeepAsync(Runs.TaskType, first, Runs.Kept(first), new RunBody("no hash", new byte[1]))));
-        Assert.Equal(KeepOutcome.Kept, await InTime(store.KeepAsync(first)));
+        Assert.Equal(RunWriteResult.Failed, await InTime(store.AddAsync(Runs.TaskType, first, Runs.Kept(first), new RunBody("no hash", new byte[1]))));
+        Assert.Equal(RunWriteResult.Stored, await InTime(store.KeepAsync(first)));
 
         Execute("ALTER TABLE runs RENAME TO away");
-        Assert.Equal(KeepOutcome.Failed, await InTime(store.KeepAsync(second)));
-        Assert.Equal(KeepOutcome.Failed, await InTime(store.KeepAsync(second)));
+        Assert.Equal(RunWriteResult.Failed, await InTime(store.KeepAsync(second)));
+        Assert.Equal(RunWriteResult.Failed, await InTime(store.KeepAsync(second)));
         Execute("ALTER TABLE away RENAME TO runs");
-        Assert.Equal(KeepOutcome.Kept, await InTime(store.KeepAsync(second)));
-        Assert.Equal(2, (await store.IdsAsync(Runs.TaskType)).Named.Count);
+        Assert.Equal(RunWriteResult.Stored, await InTime(store.KeepAsync(second)));
+        Assert.Equal(2, (await store.GetIdsAsync(Runs.TaskType)).Advertised.Count);
 
-        static Task<KeepOutcome> InTime(Task<KeepOutcome> written) => written.WaitAsync(TimeSpan.FromSeconds(60));
+        static Task<RunWriteResult> InTime(Task<RunWriteResult> written) => written.WaitAsync(TimeSpan.FromSeconds(60));
     }
 
     [Fact]
@@ -279,13 +279,13 @@ public sealed class ExperienceStoreTests : IDisposable
 
         await using var again = Open();
         Assert.Equal(8, Execute("SELECT count(*) FROM authors"));
-        Assert.Equal(KeepOutcome.Kept, await again.KeepAsync(Runs.Sealed(2, 0.0, "one more")));
+        Assert.Equal(RunWriteResult.Stored, await again.KeepAsync(Runs.Sealed(2, 0.0, "one more")));
         Assert.Equal(9, (await again.LoadAsync(Runs.TaskType, TrajectoryLimits.Default)).Count);
     }
 
     private long Execute(string sql)
     {
-        using var file = ExperienceFile.OpenToWrite(Path.Combine(_directory, ExperienceFile.FileName));
+        using var file = ExperienceFile.OpenWrite(Path.Combine(_directory, ExperienceFile.FileName));
         using var command = file.Command(sql);
         return command.ExecuteScalar() as long? ?? 0;
     }

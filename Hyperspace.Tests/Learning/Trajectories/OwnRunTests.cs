@@ -14,7 +14,7 @@ public class OwnRunTests
         var run = Make(Record(0.8, "yamux window"), [], out _)!;
         Assert.Equal(Trajectory.Parser.ParseFrom(run.Envelope.Payload.Span), run.Run.Parse());
         Assert.Equal((run.Envelope.Id, 0.8, 1U, 1U, true), (run.Run.Id, run.Run.Reward, run.Run.Tries, run.Run.Successes, run.Run.HasInput));
-        Assert.Equal(Terms.GoalOf(Terms.Of("yamux window")), run.Run.Goal);
+        Assert.Equal(InputTerms.ComputeGoal(InputTerms.Extract("yamux window")), run.Run.Goal);
         Assert.Equal(run.Envelope.Author.ToString(), run.Run.Author);
     }
 
@@ -31,7 +31,7 @@ public class OwnRunTests
     [Fact]
     public void Attempt_count_includes_runs_that_are_not_stored_and_excludes_repairs()
     {
-        var attempts = GoalAttempts.None;
+        var attempts = GoalAttempts.Empty;
         var failed = Make(Record(0.0, "yamux"), [], out _)!.Run;
         attempts = attempts.With(failed.Goal, new Attempts(failed.Tries, failed.Successes));
         for (var i = 0; i < 2; i++)
@@ -45,7 +45,7 @@ public class OwnRunTests
         Assert.Equal((0U, 0U), (repair.Tries, repair.Successes));
         var next = Make(Record(1.0, "yamux"), [failed, repair], out _, attempts)!.Run;
         Assert.Equal((4U, 1U), (next.Tries, next.Successes));
-        Assert.Equal(new Attempts(2, 0), attempts.Without(failed.Goal, success: true).Find(failed.Goal));
+        Assert.Equal(new Attempts(2, 0), attempts.UndoAttempt(failed.Goal, success: true).Find(failed.Goal));
 
         // // Without stored counts, attempts are derived from the runs. Counts that older versions wrote into repairs are ignored.
         Assert.Equal(2U, Make(Record(1.0, "yamux"), [failed, repair], out _)!.Run.Tries);
@@ -56,7 +56,7 @@ public class OwnRunTests
     {
         var attempts = Enumerable
             .Range(0, 2 * GoalAttempts.MaxGoals)
-            .Aggregate(GoalAttempts.None, (known, i) => known.With("often", new Attempts((uint)i, 0)).With($"{i}", new Attempts(1, 1)));
+            .Aggregate(GoalAttempts.Empty, (known, i) => known.With("often", new Attempts((uint)i, 0)).With($"{i}", new Attempts(1, 1)));
         Assert.Null(attempts.Find("0"));
         Assert.Equal(new Attempts((2 * GoalAttempts.MaxGoals) - 1, 0), attempts.Find("often"));
         Assert.InRange(
@@ -88,19 +88,19 @@ public class OwnRunTests
     public void Failed_step_or_failed_run_is_a_negative_outcome_for_the_tool(double reward, bool ok, bool hasInput, string said)
     {
         var run = Make(Record(reward, hasInput ? "yamux" : null, ok), [], out _)!;
-        Assert.Equal(said.Length == 0 ? [] : [new CapabilityOutcome("docs-search", said == "good")], OwnRun.OutcomesOf(run.Run, run.Signed));
+        Assert.Equal(said.Length == 0 ? [] : [new CapabilityOutcome("docs-search", said == "good")], LocalRun.GetToolOutcomes(run.Run, run.Signed));
     }
 
-    private static OwnRun? Make(
+    private static LocalRun? Make(
         TrajectoryCommands.Record command,
-        IReadOnlyCollection<KeptTrajectory> kept,
+        IReadOnlyCollection<StoredTrajectory> kept,
         out Refusal? refusal,
         GoalAttempts? attempts = null
     ) =>
-        OwnRun.Make(
+        LocalRun.Create(
             command,
             kept,
-            attempts ?? GoalAttempts.None,
+            attempts ?? GoalAttempts.Empty,
             Runs.Author(1),
             new Hyperspace.Actors.Identity.HybridTime((ulong)Runs.Now.ToUnixTimeMilliseconds(), 0),
             Runs.Now,

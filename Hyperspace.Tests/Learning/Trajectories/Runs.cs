@@ -85,7 +85,7 @@ internal static class Runs
     /// <summary>Creates a tombstone for an insight. The tombstone covers the given helpful and harmful counts of the author <paramref name="of"/>.</summary>
     public static SignedEnvelope Tombstone(int author, string text, int of, ulong helpful, ulong harmful, int serial = 0)
     {
-        var tombstone = new BulletTombstone { BulletId = Hyperspace.Actors.Learning.Playbooks.PlaybookRules.IdOf(TaskType, "insights", text) };
+        var tombstone = new BulletTombstone { BulletId = Hyperspace.Actors.Learning.Playbooks.PlaybookRules.ComputeBulletId(TaskType, "insights", text) };
         tombstone.Seen.Add(
             new EvidenceSeen
             {
@@ -97,12 +97,12 @@ internal static class Runs
         return Seal(author, EnvelopeTypes.PlaybookDelta, new PlaybookDelta { TaskType = TaskType, Tombstones = { tombstone } }, serial);
     }
 
-    public static KeptTrajectory Kept(int author, double reward, string input = "", int serial = 0, params TrajectoryStep[] steps) =>
+    public static StoredTrajectory Kept(int author, double reward, string input = "", int serial = 0, params TrajectoryStep[] steps) =>
         Kept(Sealed(author, reward, input, serial, TaskType, steps));
 
-    public static KeptTrajectory Repair(int author, double reward, string input, KeptTrajectory repairs) => Kept(SealedRepair(author, reward, input, repairs));
+    public static StoredTrajectory Repair(int author, double reward, string input, StoredTrajectory repairs) => Kept(SealedRepair(author, reward, input, repairs));
 
-    public static SignedEnvelope SealedRepair(int author, double reward, string input, KeptTrajectory repairs) =>
+    public static SignedEnvelope SealedRepair(int author, double reward, string input, StoredTrajectory repairs) =>
         Seal(
             author,
             EnvelopeTypes.Trajectory,
@@ -116,8 +116,8 @@ internal static class Runs
             }
         );
 
-    public static KeptTrajectory Kept(SignedEnvelope envelope, string taskType = TaskType) => KeptTrajectory.Read(envelope, taskType, out _)!;
+    public static StoredTrajectory Kept(SignedEnvelope envelope, string taskType = TaskType) => StoredTrajectory.Read(envelope, taskType, out _)!;
 
-    public static Task<KeepOutcome> KeepAsync(this IExperienceStore store, SignedEnvelope envelope, string taskType = TaskType) =>
-        store.KeepAsync(taskType, envelope, Kept(envelope, taskType));
+    public static Task<RunWriteResult> KeepAsync(this IExperienceStore store, SignedEnvelope envelope, string taskType = TaskType) =>
+        store.AddAsync(taskType, envelope, Kept(envelope, taskType));
 }

@@ -8,7 +8,7 @@ public class SharedEnvelopesTests
     public void Passivated_envelopes_are_listed_by_id_and_new_envelopes_are_deferred()
     {
         var (a, b) = (Runs.Delta(1, "a", 1, 0), Runs.Delta(2, "b", 1, 0));
-        var passivated = SharedEnvelopes.Unknown.WithActive([a]).Passivated().Defer(b).Defer(b).Defer(a);
+        var passivated = SharedEnvelopes.Unknown.WithActive([a]).Passivate().Defer(b).Defer(b).Defer(a);
         Assert.Equal(new[] { a.Id, b.Id }.Order(), passivated.Ids.Order());
         Assert.Equal((true, false), (passivated.IsPassivated(a.Id), passivated.IsPassivated(b.Id)));
         Assert.Null(passivated.Find(a.Id));
@@ -24,7 +24,7 @@ public class SharedEnvelopesTests
     public void Envelopes_are_unknown_until_the_task_type_has_been_active()
     {
         Assert.False(SharedEnvelopes.Unknown.IsKnown);
-        Assert.False(SharedEnvelopes.Unknown.Defer(Runs.Delta(1, "a", 1, 0)).Passivated().IsKnown);
+        Assert.False(SharedEnvelopes.Unknown.Defer(Runs.Delta(1, "a", 1, 0)).Passivate().IsKnown);
         Assert.True(SharedEnvelopes.Unknown.WithActive([]).IsKnown);
     }
 

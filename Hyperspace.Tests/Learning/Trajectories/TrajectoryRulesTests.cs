@@ -41,7 +41,7 @@ public class TrajectoryRulesTests
     [InlineData(double.PositiveInfinity, false)]
     [InlineData(double.NegativeInfinity, false)]
     public void Reward_must_be_a_number_from_0_to_1(double reward, bool valid) =>
-        Assert.Equal(valid, TrajectoryRules.Check(Run(run => run.Reward = reward)) is null);
+        Assert.Equal(valid, TrajectoryRules.Validate(Run(run => run.Reward = reward)) is null);
 
     [Theory]
     [InlineData(0, 0, 0, 0UL, true)]
@@ -54,7 +54,7 @@ public class TrajectoryRulesTests
     public void Attempt_counts_and_body_reference_must_be_consistent(int tries, int successes, int hashBytes, ulong bodyBytes, bool valid) =>
         Assert.Equal(
             valid,
-            TrajectoryRules.Check(
+            TrajectoryRules.Validate(
                 Run(run =>
                 {
                     (run.Tries, run.Successes) = ((uint)tries, (uint)successes);
@@ -79,7 +79,7 @@ public class TrajectoryRulesTests
     {
         var text = new string('é', (TrajectoryRules.MaxTextBytes / 2) + 1);
         var step = new TrajectoryStep { Kind = "tool", Name = "docs-search" };
-        var refusal = TrajectoryRules.Check(
+        var refusal = TrajectoryRules.Validate(
             Run(run =>
             {
                 run.Steps.Add(step);
@@ -112,10 +112,10 @@ public class TrajectoryRulesTests
             0.9,
             "s1"
         );
-        var wire = TrajectoryWire.FromRecord(record, Runs.Now, out var refusal)!;
+        var wire = TrajectoryMapper.FromRecord(record, Runs.Now, out var refusal)!;
         Assert.Null(refusal);
         var envelope = Runs.Seal(1, EnvelopeTypes.Trajectory, wire);
-        var view = TrajectoryWire.ToView(KeptTrajectory.Read(envelope, Runs.TaskType, out _)!);
+        var view = TrajectoryMapper.ToView(StoredTrajectory.Read(envelope, Runs.TaskType, out _)!);
 
         Assert.Equal(record.Steps, view.Steps);
         Assert.Equal((record.Input, record.Output, record.Reward, Runs.Now), (view.Input, view.Output, view.Reward, view.RecordedAt));
@@ -131,7 +131,7 @@ public class TrajectoryRulesTests
 
     private static string? Refused(TrajectoryStepView step)
     {
-        TrajectoryWire.FromRecord(new TrajectoryCommands.Record(Runs.TaskType, null, [step], null, 1, null), Runs.Now, out var refusal);
+        TrajectoryMapper.FromRecord(new TrajectoryCommands.Record(Runs.TaskType, null, [step], null, 1, null), Runs.Now, out var refusal);
         return refusal?.Code;
     }
 

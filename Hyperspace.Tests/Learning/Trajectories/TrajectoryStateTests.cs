@@ -7,15 +7,15 @@ namespace Hyperspace.Tests.Learning.Trajectories;
 
 public class TrajectoryStateTests
 {
-    private static readonly TrajectoryLimits Small = new(Runs: 6, Failures: 3, LargeRuns: 2, LargeFailures: 1, SmallBytes: 400)
+    private static readonly TrajectoryLimits Small = new(MaxRuns: 6, MaxFailures: 3, MaxLargeRuns: 2, MaxLargeFailures: 1, MaxSmallEnvelopeBytes: 400)
     {
-        PerGoal = 2,
-        Repairs = 8,
-        LargeRepairs = 1,
+        MaxPerGoal = 2,
+        MaxRepairs = 8,
+        MaxLargeRepairs = 1,
     };
 
     /// <summary>Runs with varied authors, goals, rewards, steps and sizes, chosen to reach every limit.</summary>
-    private static readonly KeptTrajectory[] Pool =
+    private static readonly StoredTrajectory[] Pool =
     [
         .. Enumerable
             .Range(0, 120)
@@ -72,10 +72,10 @@ public class TrajectoryStateTests
             state = state.Add(run);
             var kept = state.BestFirst;
             if (
-                kept.Count(r => !r.IsFailure && !r.IsRepair) > Small.Runs + Small.LargeRuns
-                || kept.Count(r => r.IsRepair) > Small.Repairs + Small.LargeRepairs
-                || kept.GroupBy(r => (r.Author, r.Goal, r.IsFailure, r.IsRepair, r.Size > Small.SmallBytes)).Any(goal => goal.Count() > Small.PerGoal)
-                || kept.Count(r => r.IsFailure) > Small.Failures + Small.LargeFailures
+                kept.Count(r => !r.IsFailure && !r.IsRepair) > Small.MaxRuns + Small.MaxLargeRuns
+                || kept.Count(r => r.IsRepair) > Small.MaxRepairs + Small.MaxLargeRepairs
+                || kept.GroupBy(r => (r.Author, r.Goal, r.IsFailure, r.IsRepair, r.Size > Small.MaxSmallEnvelopeBytes)).Any(goal => goal.Count() > Small.MaxPerGoal)
+                || kept.Count(r => r.IsFailure) > Small.MaxFailures + Small.MaxLargeFailures
             )
             {
                 return false;
@@ -103,7 +103,7 @@ public class TrajectoryStateTests
 
         Assert.Contains(own, state.BestFirst);
         Assert.Contains(other, state.BestFirst);
-        Assert.Equal(Small.Runs + 1, state.BestFirst.Count);
+        Assert.Equal(Small.MaxRuns + 1, state.BestFirst.Count);
     }
 
     [Fact]
@@ -112,9 +112,9 @@ public class TrajectoryStateTests
         var proven = Runs.Kept(2, 0.75, "proven");
         var state = TrajectoryState.Empty("nobody", Small, author => author == proven.Author).Add(proven);
         Assert.False(state.IsFull);
-        state = Enumerable.Range(3, Small.Runs).Aggregate(state, (s, author) => s.Add(Runs.Kept(author, 1.0, "best", author)));
+        state = Enumerable.Range(3, Small.MaxRuns).Aggregate(state, (s, author) => s.Add(Runs.Kept(author, 1.0, "best", author)));
         Assert.Contains(proven, state.BestFirst);
-        Assert.Equal((true, Small.Runs + 1), (state.IsFull, state.BestFirst.Count));
+        Assert.Equal((true, Small.MaxRuns + 1), (state.IsFull, state.BestFirst.Count));
     }
 
     [Fact]
@@ -130,7 +130,7 @@ public class TrajectoryStateTests
     {
         var other = Runs.Kept(3, 0.71, "goal", 99, Runs.Call("t", """{"mode":"any"}"""));
         var state = Enumerable.Range(0, 20).Aggregate(Of([other]), (s, i) => s.Add(Runs.Kept(3, 1.0, "goal", i, Runs.Call("t", """{"mode":"all"}"""))));
-        Assert.Equal(Small.PerGoal, state.BestFirst.Count);
+        Assert.Equal(Small.MaxPerGoal, state.BestFirst.Count);
         Assert.Same(other, state.Find(other.Id));
     }
 
@@ -142,7 +142,7 @@ public class TrajectoryStateTests
         var state = Enumerable
             .Range(0, 50)
             .Aggregate(TrajectoryState.Empty("nobody", Small).AddRange([failure, repair]), (s, i) => s.Add(Runs.Kept(i, 1.0, $"g{i}", i)));
-        Assert.Equal(Small.Runs + 2, state.BestFirst.Count);
+        Assert.Equal(Small.MaxRuns + 2, state.BestFirst.Count);
         Assert.Same(repair, state.Find(repair.Id));
         Assert.Same(failure, state.Find(failure.Id));
     }
@@ -193,7 +193,7 @@ public class TrajectoryStateTests
         Assert.Equal([true, false], Enumerable.Range(0, 2).Select(_ => rate.Allows("a", Runs.Now.AddHours(-1))).ToArray());
     }
 
-    private static TrajectoryState Of(IEnumerable<KeptTrajectory> runs) =>
+    private static TrajectoryState Of(IEnumerable<StoredTrajectory> runs) =>
         runs.Aggregate(TrajectoryState.Empty("nobody", Small, author => author == Runs.Author(3).PeerId.ToString()), (state, run) => state.Add(run));
 
     private static IEnumerable<string> Ids(TrajectoryState state) => state.BestFirst.Select(run => run.Id);

@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Learning.Trajectories.Curation;
 
 public class CreditStateTests
 {
-    private static readonly CreditLimits Small = new(Own: 3, PerAuthor: 4, Others: 9);
+    private static readonly CreditLimits Small = new(MaxLocal: 3, MaxPerAuthor: 4, MaxRemote: 9);
 
     /// <summary>Credit records with varied authors, exemplars and counters, chosen to reach every limit.</summary>
     private static readonly CreditRecord[] Pool =
@@ -50,10 +50,10 @@ public class CreditStateTests
             state = state.Merge(record);
             var kept = state.Records.ToLookup(r => r.Author == self);
             if (
-                kept[true].Count() > Small.Own
+                kept[true].Count() > Small.MaxLocal
                 || kept[true].Count() < own
-                || kept[false].Count() > Small.Others
-                || kept[false].GroupBy(r => r.Author).Any(author => author.Count() > Small.PerAuthor)
+                || kept[false].Count() > Small.MaxRemote
+                || kept[false].GroupBy(r => r.Author).Any(author => author.Count() > Small.MaxPerAuthor)
             )
             {
                 return false;
@@ -62,14 +62,14 @@ public class CreditStateTests
             own = kept[true].Count();
         }
 
-        return own == Small.Own;
+        return own == Small.MaxLocal;
     }
 
     [Fact]
     public void Counters_of_an_author_never_decrease()
     {
         var state = Merged([Of(1, Id(1), 5, 2), Of(1, Id(1), 3, 3, serial: 1), Of(2, Id(1), 1, 0)]);
-        Assert.Equal([(1UL, 0UL), (5UL, 2UL)], state.Of(Id(1)).Select(r => (r.Retrieved, r.Succeeded)).Order());
+        Assert.Equal([(1UL, 0UL), (5UL, 2UL)], state.GetRecords(Id(1)).Select(r => (r.Retrieved, r.Succeeded)).Order());
         Assert.Same(state, state.Merge(Of(1, Id(1), 4, 4, serial: 2)));
     }
 
@@ -106,8 +106,8 @@ public class CreditStateTests
     public void Q_value_is_the_success_rate_smoothed_toward_the_prior()
     {
         var run = Runs.Kept(7, 1.0, "goal");
-        double Q(params CreditRecord[] records) => new ExemplarValue("self", Merged(records), _ => 1).Of(run);
-        Assert.Equal(ExemplarValue.Prior, Q());
+        double Q(params CreditRecord[] records) => new ExemplarScorer("self", Merged(records), _ => 1).Score(run);
+        Assert.Equal(ExemplarScorer.Prior, Q());
         Assert.Equal((2 + 1) / 5.0, Q(Of(1, run.Id, 1, 1)), 9);
         Assert.Equal((2 + 16) / 36.0, Q(Of(1, run.Id, 20, 15), Of(2, run.Id, 12, 1)), 9);
         Assert.True(Q(Of(1, run.Id, 30, 0)) < 0.1);
@@ -117,11 +117,11 @@ public class CreditStateTests
     public void Credits_are_weighted_by_trust_capped_and_ignored_for_the_authors_own_runs()
     {
         var run = Runs.Kept(7, 1.0, "goal");
-        double Q(Func<string, double> weightOf, params CreditRecord[] records) => new ExemplarValue("self", Merged(records), weightOf).Of(run);
-        Assert.Equal(ExemplarValue.Prior, Q(_ => 0, Of(1, run.Id, 30, 0)));
-        Assert.Equal(ExemplarValue.Prior, Q(_ => 1, Of(7, run.Id, 30, 30)));
+        double Q(Func<string, double> weightOf, params CreditRecord[] records) => new ExemplarScorer("self", Merged(records), weightOf).Score(run);
+        Assert.Equal(ExemplarScorer.Prior, Q(_ => 0, Of(1, run.Id, 30, 0)));
+        Assert.Equal(ExemplarScorer.Prior, Q(_ => 1, Of(7, run.Id, 30, 30)));
         Assert.Equal(Q(_ => 1, Of(1, run.Id, 32, 0)), Q(_ => 1, Of(1, run.Id, 1_000_000, 0)));
-        Assert.InRange(Q(_ => 0.1, Of(1, run.Id, 32, 0)), Q(_ => 1, Of(1, run.Id, 32, 0)), ExemplarValue.Prior);
+        Assert.InRange(Q(_ => 0.1, Of(1, run.Id, 32, 0)), Q(_ => 1, Of(1, run.Id, 32, 0)), ExemplarScorer.Prior);
     }
 
     private static string Id(int i) => Convert.ToHexStringLower([.. Enumerable.Repeat((byte)i, 32)]);

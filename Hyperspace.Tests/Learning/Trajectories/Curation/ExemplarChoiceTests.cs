@@ -51,9 +51,9 @@ public class ExemplarChoiceTests
     [Fact]
     public void Curriculum_contains_goals_with_mixed_outcomes()
     {
-        KeptTrajectory[] Goal(string input, int author, int successes, int failures) =>
+        StoredTrajectory[] Goal(string input, int author, int successes, int failures) =>
             [.. Enumerable.Range(0, successes + failures).Select(i => Runs.Kept(author, i < successes ? 1 : 0, input, i))];
-        KeptTrajectory[] runs =
+        StoredTrajectory[] runs =
         [
             .. Goal("even", 1, 2, 2),
             .. Goal("often", 1, 4, 1),
@@ -64,10 +64,10 @@ public class ExemplarChoiceTests
             Runs.Repair(1, 1, "never", Runs.Kept(1, 0, "never")),
         ];
 
-        var goals = Curriculum.Of(runs, peer => peer == Runs.Author(1).PeerId.ToString() ? 1 : 0, 10);
+        var goals = Curriculum.SelectGoals(runs, peer => peer == Runs.Author(1).PeerId.ToString() ? 1 : 0, 10);
         Assert.Equal([("even", 0.5, 4L, 1.0), ("often", 0.8, 5L, 0.4)], goals.Select(goal => (goal.Input, goal.SuccessRate, goal.Attempts, goal.Value)));
         Assert.Equal("50 % of 4 attempts by 1 peer succeeded.", goals[0].Why);
-        Assert.Single(Curriculum.Of(runs, _ => 1, 1));
+        Assert.Single(Curriculum.SelectGoals(runs, _ => 1, 1));
     }
 
     [Fact]
@@ -75,9 +75,9 @@ public class ExemplarChoiceTests
     {
         var self = Runs.Author(1).PeerId.ToString();
         var (older, newer) = (Runs.Kept(1, 0, "yamux", 1), Runs.Kept(1, 0.1, "yamux", 2));
-        string? Failed(params KeptTrajectory[] repairs) =>
+        string? Failed(params StoredTrajectory[] repairs) =>
             Assert
-                .Single(Curriculum.Of([older, newer, Runs.Kept(1, 1, "yamux", 3), Runs.Kept(1, 1, "yamux", 4), .. repairs], peer => peer == self ? 1 : 0, 10))
+                .Single(Curriculum.SelectGoals([older, newer, Runs.Kept(1, 1, "yamux", 3), Runs.Kept(1, 1, "yamux", 4), .. repairs], peer => peer == self ? 1 : 0, 10))
                 .FailedTrajectoryId;
 
         Assert.Equal(newer.Id, Failed());
@@ -87,10 +87,10 @@ public class ExemplarChoiceTests
         Assert.Null(Failed(Runs.Repair(1, 1, "yamux", newer), Runs.Repair(1, 0.9, "yamux", older)));
     }
 
-    private static IReadOnlyList<KeptTrajectory> Rank(IReadOnlyList<KeptTrajectory> runs, string input, CreditState credits, Func<string, double> weightOf) =>
-        [.. ExemplarChoice.Rank(runs, input, new ExemplarValue("self", credits, weightOf), _ => true).Select(exemplar => exemplar.Run)];
+    private static IReadOnlyList<StoredTrajectory> Rank(IReadOnlyList<StoredTrajectory> runs, string input, CreditState credits, Func<string, double> weightOf) =>
+        [.. ExemplarRanker.Rank(runs, input, new ExemplarScorer("self", credits, weightOf), _ => true).Select(exemplar => exemplar.Run)];
 
-    private static CreditRecord Credit(int author, KeptTrajectory run, ulong retrieved, ulong succeeded) =>
+    private static CreditRecord Credit(int author, StoredTrajectory run, ulong retrieved, ulong succeeded) =>
         CreditRecord.Read(
             Runs.Seal(author, EnvelopeTypes.ExemplarCredits, CreditRecord.ToWire(Runs.TaskType, [new(run.Id, new ExemplarTally(retrieved, succeeded))])),
             Runs.TaskType,

@@ -8,7 +8,7 @@ public class ExemplarVersionsTests
     [Fact]
     public void Worse_exemplar_set_is_rolled_back_and_a_better_set_is_promoted()
     {
-        var first = Add(ExemplarVersions.None, 10, ["a"]);
+        var first = Add(ExemplarVersions.Empty, 10, ["a"]);
         var worse = Add(Ended(first, stable: 3, settledRuns: 4, growing: 5, growingRuns: 8), 10, ["a", "b"]);
         Assert.Equal(["a"], worse.Stable);
         Assert.Equal(["b"], worse.Excluded);
@@ -26,27 +26,27 @@ public class ExemplarVersionsTests
     [Fact]
     public void Context_issued_before_a_checkpoint_does_not_count_for_the_next_segment()
     {
-        var first = Add(ExemplarVersions.None, 10, ["a"]);
-        Assert.Same(first, first.Ended(version: 0, stable: false, success: false));
-        Assert.Equal(1, first.Ended(version: 1, stable: false, success: false).OfGrowing.Runs);
+        var first = Add(ExemplarVersions.Empty, 10, ["a"]);
+        Assert.Same(first, first.WithOutcome(version: 0, stable: false, success: false));
+        Assert.Equal(1, first.WithOutcome(version: 1, stable: false, success: false).GrowingTally.Runs);
     }
 
     [Fact]
     public void Every_fourth_context_uses_the_stable_version_once_it_exists()
     {
-        var first = Add(ExemplarVersions.None, 10, ["a"]);
+        var first = Add(ExemplarVersions.Empty, 10, ["a"]);
         Assert.Equal([false, false, false, true, false, false, false, true], Enumerable.Range(0, 8).Select(n => first.UsesStable(n)));
-        Assert.DoesNotContain(Enumerable.Range(0, 8), n => ExemplarVersions.None.UsesStable(n));
+        Assert.DoesNotContain(Enumerable.Range(0, 8), n => ExemplarVersions.Empty.UsesStable(n));
     }
 
     [Property(MaxTest = 50)]
     public bool Stable_and_excluded_sets_stay_bounded(int seed)
     {
         var random = new Random(seed);
-        var state = ExemplarVersions.None;
+        var state = ExemplarVersions.Empty;
         for (var i = 0; i < 2_000; i++)
         {
-            state = Add(state.Ended(state.Version, random.Next(4) == 0, random.Next(2) == 0), 1, Enumerable.Range(0, 700).Select(n => $"{i} {n}"));
+            state = Add(state.WithOutcome(state.Version, random.Next(4) == 0, random.Next(2) == 0), 1, Enumerable.Range(0, 700).Select(n => $"{i} {n}"));
             if (state.Stable.Count > ExemplarVersions.MaxExemplars || state.Excluded.Count > ExemplarVersions.MaxExemplars)
             {
                 return false;
@@ -58,13 +58,13 @@ public class ExemplarVersionsTests
 
     private static ExemplarVersions Add(ExemplarVersions state, int more, IEnumerable<string> exemplars)
     {
-        state = state.Counted(state.Own + more);
-        return state.Own >= state.NextCheckpoint ? state.Checkpoint(exemplars) : state;
+        state = state.WithLocalCount(state.LocalExemplarCount + more);
+        return state.LocalExemplarCount >= state.NextCheckpoint ? state.Checkpoint(exemplars) : state;
     }
 
     private static ExemplarVersions Ended(ExemplarVersions state, int stable, int settledRuns, int growing, int growingRuns)
     {
-        state = Enumerable.Range(0, settledRuns).Aggregate(state, (s, i) => s.Ended(s.Version, stable: true, success: i < stable));
-        return Enumerable.Range(0, growingRuns).Aggregate(state, (s, i) => s.Ended(s.Version, stable: false, success: i < growing));
+        state = Enumerable.Range(0, settledRuns).Aggregate(state, (s, i) => s.WithOutcome(s.Version, stable: true, success: i < stable));
+        return Enumerable.Range(0, growingRuns).Aggregate(state, (s, i) => s.WithOutcome(s.Version, stable: false, success: i < growing));
     }
 }

@@ -7,45 +7,45 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 internal sealed partial class ExperienceWriter
 {
     // Equal to the number of envelopes that one sync can fetch. Each id takes 32 bytes.
-    private const int EvictedPerTaskType = SetReconciliation.MaxEnvelopes;
-    private const int MaxEvicted = 8 * EvictedPerTaskType;
+    private const int EvictedIdsPerTaskType = SetReconciliation.MaxEnvelopes;
+    private const int MaxEvictedIds = 8 * EvictedIdsPerTaskType;
 
     private volatile ImmutableDictionary<long, RejectedIds> _evicted = ImmutableDictionary<long, RejectedIds>.Empty;
 
     // The effective limit per task type, which is lowered when all task types together exceed the global limit.
-    private int _level;
+    private int _perTaskTypeLimit;
 
     /// <summary>Returns the ids of a task type's most recently evicted runs since startup. This method is thread-safe.</summary>
-    public IdSet Evicted(long taskType) => _evicted.GetValueOrDefault(taskType)?.All ?? IdSet.Empty;
+    public IdSet GetEvictedIds(long taskType) => _evicted.GetValueOrDefault(taskType)?.All ?? IdSet.Empty;
 
     /// <summary>
     /// Evicts runs to keep a task type within its limits. Every author's best run ranks before any author's second-best, so an author that floods the store
     /// displaces only its own runs. Half of the capacity is reserved for trusted authors. As long as trust does not change, the result does not depend on when
     /// eviction runs.
     /// </summary>
-    private void Evict(long taskType, bool own)
+    private void Evict(long taskType, bool isLocal)
     {
-        var gone = new List<(byte[] Id, long Place, byte[]? Body, long Size)>();
+        var evicted = new List<(byte[] Id, long Place, byte[]? Body, long Size)>();
         using (
             var ranked = Command(
                 $"""
                 SELECT id, place, body, size FROM (
                   SELECT id, place, body, size, turn, row_number() OVER kept AS position, sum(size) OVER kept AS bytes FROM (
                     SELECT *, row_number() OVER standing AS at, sum(size) OVER standing AS standing_bytes FROM (
-                      SELECT *, row_number() OVER (PARTITION BY author ORDER BY {ExperienceFile.BestFirst}) AS turn,
+                      SELECT *, row_number() OVER (PARTITION BY author ORDER BY {ExperienceFile.BestFirstOrderBy}) AS turn,
                         author IN (SELECT value FROM json_each($proven)) AS proven
                       FROM runs WHERE task_type = $type AND own = $own)
-                    WINDOW standing AS (PARTITION BY proven ORDER BY turn, {ExperienceFile.BestFirst} ROWS UNBOUNDED PRECEDING))
+                    WINDOW standing AS (PARTITION BY proven ORDER BY turn, {ExperienceFile.BestFirstOrderBy} ROWS UNBOUNDED PRECEDING))
                   WINDOW kept AS (
-                    ORDER BY (proven AND at <= $records / 2 AND standing_bytes <= $bytes / 2) DESC, turn, {ExperienceFile.BestFirst}
+                    ORDER BY (proven AND at <= $records / 2 AND standing_bytes <= $bytes / 2) DESC, turn, {ExperienceFile.BestFirstOrderBy}
                     ROWS UNBOUNDED PRECEDING))
                 WHERE (turn > $perAuthor OR position > $records OR bytes > $bytes) AND id NOT IN (SELECT id FROM unfinished WHERE task_type = $type)
                 """,
                 ("$type", taskType),
-                ("$own", own ? 1 : 0),
-                ("$proven", own ? "[]" : ExperienceFile.Proven(_file, _transaction, taskType, _isProven)),
-                ("$perAuthor", own ? _limits.MaxRecordsPerTaskType : _limits.MaxRecordsPerAuthor),
-                ("$records", own ? _limits.MaxRecordsPerTaskType : _level),
+                ("$own", isLocal ? 1 : 0),
+                ("$proven", isLocal ? "[]" : ExperienceFile.GetTrustedAuthorsJson(_file, _transaction, taskType, _isTrusted)),
+                ("$perAuthor", isLocal ? _limits.MaxRecordsPerTaskType : _limits.MaxRecordsPerAuthor),
+                ("$records", isLocal ? _limits.MaxRecordsPerTaskType : _perTaskTypeLimit),
                 ("$bytes", _limits.MaxBytesPerTaskType)
             )
         )
@@ -53,13 +53,13 @@ internal sealed partial class ExperienceWriter
             using var rows = ranked.ExecuteReader();
             while (rows.Read())
             {
-                gone.Add(((byte[])rows.GetValue(0), rows.GetInt64(1), rows.IsDBNull(2) ? null : (byte[])rows.GetValue(2), rows.GetInt64(3)));
+                evicted.Add(((byte[])rows.GetValue(0), rows.GetInt64(1), rows.IsDBNull(2) ? null : (byte[])rows.GetValue(2), rows.GetInt64(3)));
             }
         }
 
-        foreach (var (id, place, body, _) in gone)
+        foreach (var (id, place, body, _) in evicted)
         {
-            using var forget = Command(
+            using var delete = Command(
                 """
                 DELETE FROM runs WHERE task_type = $type AND id = $id;
                 DELETE FROM envelopes WHERE place = $place;
@@ -70,25 +70,25 @@ internal sealed partial class ExperienceWriter
                 ("$place", place),
                 ("$body", (object?)body ?? DBNull.Value)
             );
-            forget.ExecuteNonQuery();
+            delete.ExecuteNonQuery();
         }
 
-        Remember(taskType, IdSet.Of(gone.Select(run => run.Id)));
-        if (own)
+        TrackEvicted(taskType, IdSet.Of(evicted.Select(run => run.Id)));
+        if (isLocal)
         {
             EvictAttempts(taskType);
         }
 
-        var share = _shares[(taskType, own)];
-        _shares[(taskType, own)] = new Share(share.Records - gone.Count, share.Bytes - gone.Sum(run => run.Size), 0);
+        var share = _usage[(taskType, isLocal)];
+        _usage[(taskType, isLocal)] = new Usage(share.Records - evicted.Count, share.Bytes - evicted.Sum(run => run.Size), 0);
     }
 
     // Updated before the commit, so that a reader that no longer finds the runs finds their ids here. The ids are not persisted, because the limits may change
     // on restart.
-    private void Remember(long taskType, IdSet gone)
+    private void TrackEvicted(long taskType, IdSet evicted)
     {
-        var all = _evicted.SetItem(taskType, (_evicted.GetValueOrDefault(taskType) ?? RejectedIds.None(EvictedPerTaskType)).Add(gone));
-        while (all.Count > 1 && all.Sum(ids => (long)ids.Value.All.Count) > MaxEvicted)
+        var all = _evicted.SetItem(taskType, (_evicted.GetValueOrDefault(taskType) ?? RejectedIds.None(EvictedIdsPerTaskType)).Add(evicted));
+        while (all.Count > 1 && all.Sum(ids => (long)ids.Value.All.Count) > MaxEvictedIds)
         {
             all = all.Remove(all.MaxBy(ids => ids.Value.All.Count).Key);
         }
@@ -97,31 +97,31 @@ internal sealed partial class ExperienceWriter
     }
 
     /// <summary>Enforces the global limit on other peers' runs by reducing the largest task types to a common size.</summary>
-    private void KeepLevel()
+    private void EnforceGlobalLimit()
     {
-        var shares = _shares.Where(share => !share.Key.Own).ToList();
+        var shares = _usage.Where(share => !share.Key.Own).ToList();
         if (shares.Sum(share => share.Value.Records) <= _limits.MaxRecords + (_limits.MaxRecords / 16))
         {
             return;
         }
 
-        var left = (long)_limits.MaxRecords;
-        var still = shares.Count;
+        var remainingRecords = (long)_limits.MaxRecords;
+        var remainingTaskTypes = shares.Count;
         foreach (var records in shares.Select(share => share.Value.Records).Order())
         {
-            if (records * still > left)
+            if (records * remainingTaskTypes > remainingRecords)
             {
                 break;
             }
 
-            left -= records;
-            still--;
+            remainingRecords -= records;
+            remainingTaskTypes--;
         }
 
-        _level = (int)Math.Clamp(left / Math.Max(1, still), 1, _limits.MaxRecordsPerTaskType);
-        foreach (var share in shares.Where(share => share.Value.Records > _level))
+        _perTaskTypeLimit = (int)Math.Clamp(remainingRecords / Math.Max(1, remainingTaskTypes), 1, _limits.MaxRecordsPerTaskType);
+        foreach (var share in shares.Where(share => share.Value.Records > _perTaskTypeLimit))
         {
-            Evict(share.Key.TaskType, own: false);
+            Evict(share.Key.TaskType, isLocal: false);
         }
     }
 
@@ -129,10 +129,10 @@ internal sealed partial class ExperienceWriter
     /// Deletes authors that have no runs. Identities are free to create, so this is done whenever the number of new authors may have reached the run limit of a
     /// task type.
     /// </summary>
-    private void ForgetAuthors()
+    private void DeleteUnusedAuthors()
     {
-        using var forget = Command("DELETE FROM authors WHERE number NOT IN (SELECT author FROM runs)");
-        forget.ExecuteNonQuery();
+        using var delete = Command("DELETE FROM authors WHERE number NOT IN (SELECT author FROM runs)");
+        delete.ExecuteNonQuery();
         _authors.Clear();
         _newAuthors = 0;
     }
@@ -145,13 +145,13 @@ internal sealed partial class ExperienceWriter
             return;
         }
 
-        using var cut = Command(
+        using var delete = Command(
             """
             DELETE FROM bodies WHERE number IN (
               SELECT number FROM (SELECT number, sum(length(bytes)) OVER (ORDER BY number DESC) AS total FROM bodies WHERE own = 0) WHERE total > $most)
             """,
             ("$most", _limits.MaxBodyBytes)
         );
-        cut.ExecuteNonQuery();
+        delete.ExecuteNonQuery();
     }
 }

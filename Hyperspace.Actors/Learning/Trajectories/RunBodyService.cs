@@ -10,23 +10,23 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>Serves the full bodies of compact runs to other peers and fetches them by hash (RPC <c>trajectories.body</c>). This type is thread-safe.</summary>
-internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperienceStore store, TimeProvider time)
+internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, IExperienceStore store, TimeProvider time)
 {
-    private const int MaxServed = 16;
-    private const int MaxFetched = 8;
-    private const int Neighbours = 3;
-    private const int MaxAvoided = 1_024;
+    private const int MaxConcurrentRequests = 16;
+    private const int MaxConcurrentFetches = 8;
+    private const int MaxNeighborsToQuery = 3;
+    private const int MaxBlockedPeers = 1_024;
     private const int HashBytes = 32;
 
     /// <summary>The timeout for a request to one peer.</summary>
-    public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The time for which a peer is skipped after it returns an invalid body.</summary>
-    public static readonly TimeSpan Avoidance = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan BlockDuration = TimeSpan.FromMinutes(10);
 
-    private readonly ConcurrentDictionary<PeerId, DateTimeOffset> _avoided = new();
-    private int _serving;
-    private int _fetching;
+    private readonly ConcurrentDictionary<PeerId, DateTimeOffset> _blockedUntil = new();
+    private int _activeRequests;
+    private int _activeFetches;
 
     /// <summary>
     /// Gets the full run for a compact record. Tries the local store, then the author, then neighbors. Returns a refusal if no source has the run.
@@ -34,102 +34,102 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
     /// <param name="author">The peer that signed the record.</param>
     /// <param name="record">The compact record.</param>
     /// <param name="cancellationToken">A token that cancels the fetch.</param>
-    public async Task<(Trajectory? Whole, Refusal? Refusal)> WholeAsync(PeerId author, Trajectory record, CancellationToken cancellationToken)
+    public async Task<(Trajectory? Whole, Refusal? Refusal)> GetFullRunAsync(PeerId author, Trajectory record, CancellationToken cancellationToken)
     {
-        if (await store.BodyAsync(CompactRecord.BodyHashOf(record)!).ConfigureAwait(false) is { } kept)
+        if (await store.GetBodyAsync(RunCompaction.GetBodyHash(record)!).ConfigureAwait(false) is { } stored)
         {
-            return Read(record, kept);
+            return ParseBody(record, stored);
         }
 
         try
         {
-            return Interlocked.Increment(ref _fetching) > MaxFetched
+            return Interlocked.Increment(ref _activeFetches) > MaxConcurrentFetches
                 ? (null, new Refusal(ErrorCodes.RateLimited, "Too many runs are being fetched from peers. Try again shortly."))
                 : await FetchAsync(author, record, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            Interlocked.Decrement(ref _fetching);
+            Interlocked.Decrement(ref _activeFetches);
         }
     }
 
     /// <summary>Handles a <c>trajectories.body</c> request.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> Serve(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var hash = HashOf(call.Payload);
+        var hash = ParseHash(call.Payload);
         var reply = new TrajectoryBodyReply();
         try
         {
-            if (Interlocked.Increment(ref _serving) > MaxServed)
+            if (Interlocked.Increment(ref _activeRequests) > MaxConcurrentRequests)
             {
                 throw new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent requests for run bodies. Try again later.");
             }
 
-            if (await store.BodyAsync(hash).WaitAsync(cancellationToken).ConfigureAwait(false) is { } body)
+            if (await store.GetBodyAsync(hash).WaitAsync(cancellationToken).ConfigureAwait(false) is { } body)
             {
                 reply.Body = UnsafeByteOperations.UnsafeWrap(body);
             }
         }
         finally
         {
-            Interlocked.Decrement(ref _serving);
+            Interlocked.Decrement(ref _activeRequests);
         }
 
         yield return reply.ToByteArray();
     }
 
     /// <summary>Parses a body as a run. Returns a refusal if the body is invalid or does not match the signed record.</summary>
-    internal static (Trajectory? Whole, Refusal? Refusal) Read(Trajectory signed, ReadOnlyMemory<byte> body)
+    internal static (Trajectory? Whole, Refusal? Refusal) ParseBody(Trajectory signed, ReadOnlyMemory<byte> body)
     {
-        Trajectory whole;
+        Trajectory full;
         try
         {
-            whole = Trajectory.Parser.ParseFrom(body.Span);
+            full = Trajectory.Parser.ParseFrom(body.Span);
         }
         catch (InvalidProtocolBufferException e)
         {
             return (null, new Refusal(ErrorCodes.BadEnvelope, "The body that the signed record refers to is not a valid trajectory: " + e.Message));
         }
 
-        var agrees =
+        var matchesRecord =
             (ulong)body.Length == signed.BodyBytes
-            && whole.TaskType == signed.TaskType
-            && whole.Reward.Equals(signed.Reward)
-            && whole.RecordedMs == signed.RecordedMs
-            && whole.Repairs == signed.Repairs
-            && whole.Steps.Count >= signed.Steps.Count
-            && whole.BodyHash.IsEmpty;
-        return TrajectoryRules.Check(whole) is { } refusal ? (null, refusal)
-            : agrees ? (whole, null)
+            && full.TaskType == signed.TaskType
+            && full.Reward.Equals(signed.Reward)
+            && full.RecordedMs == signed.RecordedMs
+            && full.Repairs == signed.Repairs
+            && full.Steps.Count >= signed.Steps.Count
+            && full.BodyHash.IsEmpty;
+        return TrajectoryRules.Validate(full) is { } refusal ? (null, refusal)
+            : matchesRecord ? (full, null)
             : (null, new Refusal(ErrorCodes.BadEnvelope, "The full run does not match its author's signed record. Use the truncated record instead."));
     }
 
     private async Task<(Trajectory? Whole, Refusal? Refusal)> FetchAsync(PeerId author, Trajectory record, CancellationToken cancellationToken)
     {
-        var peers = network.ConnectedPeers.Where(peer => peer != author && !IsAvoided(peer)).Take(Neighbours).ToList();
-        if (author != self && !IsAvoided(author))
+        var peers = network.ConnectedPeers.Where(peer => peer != author && !IsBlocked(peer)).Take(MaxNeighborsToQuery).ToList();
+        if (author != self && !IsBlocked(author))
         {
             peers.Insert(0, author);
         }
 
         foreach (var peer in peers)
         {
-            if (await AskAsync(peer, record, cancellationToken).ConfigureAwait(false) is not { IsEmpty: false } bytes)
+            if (await RequestBodyAsync(peer, record, cancellationToken).ConfigureAwait(false) is not { IsEmpty: false } bytes)
             {
                 continue;
             }
 
             if (!SHA256.HashData(bytes.Span).AsSpan().SequenceEqual(record.BodyHash.Span))
             {
-                Avoid(peer);
+                Block(peer);
                 continue;
             }
 
             // The hash matches, so any mismatch with the record is the fault of the author and not of the peer that sent the body.
-            var read = Read(record, bytes);
+            var read = ParseBody(record, bytes);
             if (read.Whole is not null)
             {
-                await store.KeepBodyAsync(new RunBody(CompactRecord.BodyHashOf(record)!, bytes)).ConfigureAwait(false);
+                await store.AddBodyAsync(new RunBody(RunCompaction.GetBodyHash(record)!, bytes)).ConfigureAwait(false);
             }
 
             return read;
@@ -145,19 +145,19 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
         );
     }
 
-    private async Task<ReadOnlyMemory<byte>?> AskAsync(PeerId peer, Trajectory record, CancellationToken cancellationToken)
+    private async Task<ReadOnlyMemory<byte>?> RequestBodyAsync(PeerId peer, Trajectory record, CancellationToken cancellationToken)
     {
         try
         {
-            var answer = await rpc.CallUnaryAsync(
+            var response = await rpc.CallUnaryAsync(
                     peer,
                     RpcMethods.TrajectoriesBody,
                     new TrajectoryBodyRequest { Hash = record.BodyHash }.ToByteArray(),
-                    Deadline,
+                    RequestTimeout,
                     cancellationToken
                 )
                 .ConfigureAwait(false);
-            return TrajectoryBodyReply.Parser.ParseFrom(answer.Span).Body.Memory;
+            return TrajectoryBodyReply.Parser.ParseFrom(response.Span).Body.Memory;
         }
         catch (RpcException)
         {
@@ -166,24 +166,24 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
         }
         catch (InvalidProtocolBufferException)
         {
-            Avoid(peer);
+            Block(peer);
             return null;
         }
     }
 
-    private bool IsAvoided(PeerId peer) => _avoided.TryGetValue(peer, out var until) && time.GetUtcNow() < until;
+    private bool IsBlocked(PeerId peer) => _blockedUntil.TryGetValue(peer, out var until) && time.GetUtcNow() < until;
 
-    private void Avoid(PeerId peer)
+    private void Block(PeerId peer)
     {
-        if (_avoided.Count >= MaxAvoided)
+        if (_blockedUntil.Count >= MaxBlockedPeers)
         {
-            _avoided.Clear();
+            _blockedUntil.Clear();
         }
 
-        _avoided[peer] = time.GetUtcNow() + Avoidance;
+        _blockedUntil[peer] = time.GetUtcNow() + BlockDuration;
     }
 
-    private static string HashOf(ReadOnlyMemory<byte> payload)
+    private static string ParseHash(ReadOnlyMemory<byte> payload)
     {
         try
         {

@@ -4,24 +4,24 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>A thread-safe cache of peer id strings, so that all runs by one author share a single string instance.</summary>
-internal static class AuthorNames
+internal static class AuthorIdCache
 {
-    private const int MaxKnown = 16_384;
-    private static readonly ConcurrentDictionary<PeerId, string> Known = new();
+    private const int MaxEntries = 16_384;
+    private static readonly ConcurrentDictionary<PeerId, string> Cache = new();
 
     /// <summary>Returns the author's peer id as a shared string.</summary>
-    public static string Of(PeerId author)
+    public static string GetString(PeerId author)
     {
-        if (Known.TryGetValue(author, out var name))
+        if (Cache.TryGetValue(author, out var name))
         {
             return name;
         }
 
-        if (Known.Count >= MaxKnown)
+        if (Cache.Count >= MaxEntries)
         {
-            Known.Clear();
+            Cache.Clear();
         }
 
-        return Known.GetOrAdd(author, static peer => peer.ToString());
+        return Cache.GetOrAdd(author, static peer => peer.ToString());
     }
 }

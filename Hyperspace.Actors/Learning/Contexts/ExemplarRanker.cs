@@ -5,16 +5,16 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <summary>A run that can be shown to an agent as an example.</summary>
 /// <param name="Run">The run.</param>
 /// <param name="Value">The product of quality (Q), similarity and trust, from 0 to 1.</param>
-internal sealed record Exemplar(KeptTrajectory Run, double Value);
+internal sealed record Exemplar(StoredTrajectory Run, double Value);
 
 /// <summary>Ranks runs for use as examples. The ranking is deterministic and does no I/O.</summary>
-internal static class ExemplarChoice
+internal static class ExemplarRanker
 {
     /// <summary>The similarity assigned to a run with an unrelated input, so that any example is better than no example.</summary>
-    private const double Afar = 0.01;
+    private const double MinSimilarity = 0.01;
 
     // Values are rounded so that floating-point noise does not break ties.
-    private const int Digits = 6;
+    private const int RoundingDigits = 6;
 
     /// <summary>
     /// Ranks all candidates by quality (Q), similarity to the input, and trust in the author. The best run of every goal comes before the second-best run of
@@ -22,12 +22,12 @@ internal static class ExemplarChoice
     /// </summary>
     /// <param name="bestFirst">The stored runs, best first.</param>
     /// <param name="input">The input of the new task, or null to match any input.</param>
-    /// <param name="value">The source of quality scores and author weights.</param>
-    /// <param name="allowed">A predicate that returns whether a run belongs to the exemplar set in use.</param>
-    public static IReadOnlyList<Exemplar> Rank(IReadOnlyList<KeptTrajectory> bestFirst, string? input, ExemplarValue value, Func<KeptTrajectory, bool> allowed)
+    /// <param name="scorer">The source of quality scores and author weights.</param>
+    /// <param name="isAllowed">A predicate that returns whether a run belongs to the exemplar set in use.</param>
+    public static IReadOnlyList<Exemplar> Rank(IReadOnlyList<StoredTrajectory> bestFirst, string? input, ExemplarScorer scorer, Func<StoredTrajectory, bool> isAllowed)
     {
-        var candidates = bestFirst.Where(run => run.IsExemplar && allowed(run)).ToList();
-        double Weight(KeptTrajectory run) => run.Author == value.Self ? 1 : value.WeightOf(run.Author);
+        var candidates = bestFirst.Where(run => run.IsExemplar && isAllowed(run)).ToList();
+        double Weight(StoredTrajectory run) => run.Author == scorer.Self ? 1 : scorer.WeightOf(run.Author);
         if (candidates.Exists(run => Weight(run) > 0))
         {
             candidates.RemoveAll(run => Weight(run) <= 0);
@@ -37,10 +37,10 @@ internal static class ExemplarChoice
         return
         [
             .. TrajectoryRetrieval
-                .Near(candidates, input)
+                .ScoreSimilarity(candidates, input)
                 .Select(near => new Exemplar(
                     near.Run,
-                    Math.Round(value.Of(near.Run) * Math.Max(Afar, near.Nearness) * (Weight(near.Run) is > 0 and var weight ? weight : 1), Digits)
+                    Math.Round(scorer.Score(near.Run) * Math.Max(MinSimilarity, near.Nearness) * (Weight(near.Run) is > 0 and var weight ? weight : 1), RoundingDigits)
                 ))
                 .OrderBy(exemplar => exemplar.Run.IsRepair)
                 .ThenByDescending(exemplar => exemplar.Value)

@@ -6,7 +6,7 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>Splits text into terms for retrieval and for grouping runs by goal.</summary>
-internal static class Terms
+internal static class InputTerms
 {
     /// <summary>The maximum number of distinct terms that are extracted from a string.</summary>
     public const int MaxTerms = 64;
@@ -52,7 +52,7 @@ internal static class Terms
     );
 
     /// <summary>Returns the first <see cref="MaxTerms"/> distinct words of a string, excluding stop words, in lowercase and sorted in ordinal order.</summary>
-    public static IReadOnlyList<string> Of(string? text)
+    public static IReadOnlyList<string> Extract(string? text)
     {
         var found = new SortedSet<string>(StringComparer.Ordinal);
         var word = new StringBuilder();
@@ -76,7 +76,7 @@ internal static class Terms
     }
 
     /// <summary>Returns the hashes of the terms in ascending order. The working set stores these hashes instead of the terms.</summary>
-    public static uint[] HashesOf(IReadOnlyList<string> terms)
+    public static uint[] ComputeHashes(IReadOnlyList<string> terms)
     {
         uint[] hashes = [.. terms.Select(Fnv1a.Hash)];
         Array.Sort(hashes);
@@ -84,7 +84,7 @@ internal static class Terms
     }
 
     /// <summary>Computes the goal key, which is the same for inputs that differ only in word order, case or punctuation.</summary>
-    public static string GoalOf(IReadOnlyList<string> terms) =>
+    public static string ComputeGoal(IReadOnlyList<string> terms) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', terms))), 0, 8);
 
     private static int Flush(StringBuilder word, SortedSet<string> found)

@@ -11,26 +11,26 @@ namespace Hyperspace.Actors.Learning;
 /// <summary>Handles the topic subscription, gossip, and the first context requests, which wait for the initial sync of runs from neighbors.</summary>
 internal sealed partial class TaskTypeActor
 {
-    private const int MaxWaiting = 64;
+    private const int MaxPendingRequests = 64;
 
     /// <summary>The maximum time that the first context request of a newly followed task type waits for runs from neighbors.</summary>
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(4);
 
-    private readonly List<IActorRef> _followers = [];
-    private readonly List<(IActorRef ReplyTo, TrajectoryCommands.GetContext Question)> _contexts = [];
-    private bool _following;
-    private bool _caughtUp;
+    private readonly List<IActorRef> _pendingFollowCallers = [];
+    private readonly List<(IActorRef ReplyTo, TrajectoryCommands.GetContext Question)> _pendingContextRequests = [];
+    private bool _isFollowing;
+    private bool _isCaughtUp;
 
-    private IActorRef Followed => _registry.Get<LearningExtensions.FollowedTaskTypes>();
+    private IActorRef FollowedTaskTypesRegion => _registry.Get<LearningExtensions.FollowedTaskTypes>();
 
-    private void Following()
+    private void RegisterFollowHandlers()
     {
         Receive<TrajectoryCommands.Follow>(_ => OnFollow());
         Receive<TrajectoryMessages.FollowRequested>(_ => Follow());
-        Receive<FollowMessages.Remembered>(_ => StartFollowing());
-        Receive<FollowMessages.FollowStatus>(standing =>
+        Receive<FollowMessages.FollowedAdded>(_ => StartFollowing());
+        Receive<FollowMessages.FollowStatus>(status =>
         {
-            if (standing.Followed)
+            if (status.IsFollowed)
             {
                 StartFollowing();
             }
@@ -38,28 +38,28 @@ internal sealed partial class TaskTypeActor
         Receive<FollowMessages.Refused>(refused =>
         {
             _log.Warning("Failed to follow task type {0}: {1}", _taskType, refused.Refusal.Message);
-            _followers.ForEach(follower => follower.Tell(refused.Refusal));
-            _followers.Clear();
-            AnswerContexts();
+            _pendingFollowCallers.ForEach(caller => caller.Tell(refused.Refusal));
+            _pendingFollowCallers.Clear();
+            FlushContextRequests();
         });
         Receive<TaskTypeMessages.Start>(_ => RequestFollowStatus());
         Receive<TaskTypeMessages.SyncWith>(ask =>
         {
-            if (_following)
+            if (_isFollowing)
             {
-                _exchange.Tell(new TrajectoryMessages.NeighbourConnected(ask.Peer));
+                _exchange.Tell(new TrajectoryMessages.NeighborConnected(ask.Peer));
             }
         });
         Receive<TrajectoryMessages.CaughtUp>(_ =>
         {
-            _caughtUp = true;
-            if (_contexts.Count > 0)
+            _isCaughtUp = true;
+            if (_pendingContextRequests.Count > 0)
             {
-                _parts!.Runs.Tell(new TrajectoryMessages.Rank());
+                _children!.Runs.Tell(new TrajectoryMessages.Rank());
             }
         });
-        Receive<TrajectoryMessages.Ranked>(_ => AnswerContexts());
-        Receive<CatchUpTimedOut>(_ => AnswerContexts());
+        Receive<TrajectoryMessages.Ranked>(_ => FlushContextRequests());
+        Receive<CatchUpTimedOut>(_ => FlushContextRequests());
     }
 
     /// <summary>
@@ -68,13 +68,13 @@ internal sealed partial class TaskTypeActor
     /// </summary>
     private void RequestFollowStatus()
     {
-        if (!_following)
+        if (!_isFollowing)
         {
-            Followed.Tell(new FollowMessages.Ask(_taskType));
+            FollowedTaskTypesRegion.Tell(new FollowMessages.GetFollowStatus(_taskType));
         }
     }
 
-    private void Gossip()
+    private void RegisterGossipHandlers()
     {
         Receive<GossipReceived>(OnGossip);
         Receive<TrajectoryMessages.Publish>(publish =>
@@ -82,7 +82,7 @@ internal sealed partial class TaskTypeActor
             _registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Publish(_topic, publish.Envelope.Bytes.ToArray()));
             if (publish.Envelope.Type == EnvelopeTypes.Trajectory)
             {
-                _exchange.Tell(new TrajectoryMessages.OwnRunStored());
+                _exchange.Tell(new TrajectoryMessages.LocalRunStored());
             }
         });
         Receive<GossipPublished>(_ => { });
@@ -107,7 +107,7 @@ internal sealed partial class TaskTypeActor
         }
 
         // Messages over the rate limit are not lost, because anti-entropy fetches them later.
-        if (_rate.Allows(envelope.Author.ToString(), now))
+        if (_rateLimiter.Allows(envelope.Author.ToString(), now))
         {
             if (envelope.Type == EnvelopeTypes.Trajectory)
             {
@@ -122,65 +122,65 @@ internal sealed partial class TaskTypeActor
 
     private void OnFollow()
     {
-        if (_following)
+        if (_isFollowing)
         {
             Sender.Tell(new TaskTypeFollowed(_taskType));
         }
-        else if (_followers.Count >= MaxWaiting)
+        else if (_pendingFollowCallers.Count >= MaxPendingRequests)
         {
             Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many requests to follow this task type are pending. Try again shortly."));
         }
         else
         {
-            _followers.Add(Sender);
+            _pendingFollowCallers.Add(Sender);
             Follow();
         }
     }
 
     private void Follow()
     {
-        if (!_following)
+        if (!_isFollowing)
         {
-            Followed.Tell(new FollowMessages.Remember(_taskType));
+            FollowedTaskTypesRegion.Tell(new FollowMessages.AddFollowed(_taskType));
         }
     }
 
     private void StartFollowing()
     {
-        _followers.ForEach(follower => follower.Tell(new TaskTypeFollowed(_taskType)));
-        _followers.Clear();
-        if (_following)
+        _pendingFollowCallers.ForEach(caller => caller.Tell(new TaskTypeFollowed(_taskType)));
+        _pendingFollowCallers.Clear();
+        if (_isFollowing)
         {
             return;
         }
 
-        _following = true;
+        _isFollowing = true;
         Context.SetReceiveTimeout(null);
         _registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Subscribe(_topic));
         _exchange.Tell(new TrajectoryMessages.Followed());
     }
 
-    private void OnGetContext(TrajectoryCommands.GetContext question)
+    private void OnGetContext(TrajectoryCommands.GetContext request)
     {
         Follow();
-        if (_caughtUp || _contexts.Count >= MaxWaiting)
+        if (_isCaughtUp || _pendingContextRequests.Count >= MaxPendingRequests)
         {
-            ForwardTo(_parts!.Contexts, question);
+            ForwardTo(_children!.Contexts, request);
             return;
         }
 
-        _contexts.Add((Sender, question));
+        _pendingContextRequests.Add((Sender, request));
         if (!Timers.IsTimerActive(nameof(CatchUpTimedOut)))
         {
             Timers.StartSingleTimer(nameof(CatchUpTimedOut), CatchUpTimedOut.Instance, CatchUpTimeout);
         }
     }
 
-    private void AnswerContexts()
+    private void FlushContextRequests()
     {
         Timers.Cancel(nameof(CatchUpTimedOut));
-        _contexts.ForEach(waiting => _parts!.Contexts.Tell(waiting.Question, waiting.ReplyTo));
-        _contexts.Clear();
+        _pendingContextRequests.ForEach(waiting => _children!.Contexts.Tell(waiting.Question, waiting.ReplyTo));
+        _pendingContextRequests.Clear();
     }
 
     private sealed class CatchUpTimedOut

@@ -11,21 +11,21 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal sealed partial class TrajectoryActor
 {
-    private readonly Dictionary<string, Concluded> _unfinished = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, PostProcessingSteps> _unfinished = new(StringComparer.Ordinal);
 
     [Flags]
-    private enum Concluded
+    private enum PostProcessingSteps
     {
-        Nothing = 0,
+        None = 0,
         Reflected = 1,
         Observed = 2,
-        Everything = Reflected | Observed,
+        All = Reflected | Observed,
     }
 
-    private void Finishing()
+    private void RegisterPostProcessingHandlers()
     {
-        Receive<TrajectoryMessages.OwnRunReflected>(reflected => OnConcluded(reflected.TrajectoryId, Concluded.Reflected));
-        Receive<RunObserved>(observed => OnConcluded(observed.RunId, Concluded.Observed));
+        Receive<TrajectoryMessages.LocalRunReflected>(reflected => OnStepCompleted(reflected.TrajectoryId, PostProcessingSteps.Reflected));
+        Receive<RunObserved>(observed => OnStepCompleted(observed.RunId, PostProcessingSteps.Observed));
     }
 
     /// <summary>Resumes the post-processing that the previous process left unfinished.</summary>
@@ -39,9 +39,9 @@ internal sealed partial class TrajectoryActor
 
         foreach (var (envelope, origin) in unfinished)
         {
-            if (KeptTrajectory.Read(envelope, _taskType, out var refusal) is { } run)
+            if (StoredTrajectory.Read(envelope, _taskType, out var refusal) is { } run)
             {
-                Conclude(run, origin, again: true);
+                StartPostProcessing(run, origin, isRepeated: true);
             }
             else
             {
@@ -50,29 +50,29 @@ internal sealed partial class TrajectoryActor
         }
     }
 
-    private void Conclude(KeptTrajectory run, RunOrigin origin, bool again)
+    private void StartPostProcessing(StoredTrajectory run, RunOrigin origin, bool isRepeated)
     {
-        _unfinished[run.Id] = Concluded.Nothing;
-        Context.Parent.Tell(new TrajectoryMessages.OwnRunKept(run, origin) { IsRepeated = again });
+        _unfinished[run.Id] = PostProcessingSteps.None;
+        Context.Parent.Tell(new TrajectoryMessages.LocalRunRecorded(run, origin) { IsRepeated = isRepeated });
         var signed = run.Parse();
-        if (_registry.TryGet<ActorKeys.Matrix>(out var matrix) && OwnRun.OutcomesOf(run, signed) is { Count: > 0 } outcomes)
+        if (_registry.TryGet<ActorKeys.Matrix>(out var matrix) && LocalRun.GetToolOutcomes(run, signed) is { Count: > 0 } outcomes)
         {
             matrix.Tell(new MatrixCommands.Observe(run.Id, signed.Input, outcomes));
         }
         else
         {
-            OnConcluded(run.Id, Concluded.Observed);
+            OnStepCompleted(run.Id, PostProcessingSteps.Observed);
         }
     }
 
-    private void OnConcluded(string id, Concluded what)
+    private void OnStepCompleted(string id, PostProcessingSteps step)
     {
         if (!_unfinished.TryGetValue(id, out var before))
         {
             return;
         }
 
-        if ((_unfinished[id] = before | what) == Concluded.Everything)
+        if ((_unfinished[id] = before | step) == PostProcessingSteps.All)
         {
             // If this write is lost, post-processing is repeated after a restart, which is harmless.
             _unfinished.Remove(id);

@@ -12,26 +12,26 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 internal sealed partial class TrajectoryExchangeActor
 {
     /// <summary>The maximum number of envelopes other than runs that one sync fetches. The next sync fetches the rest.</summary>
-    public const int MaxOthers = 4_096;
+    public const int MaxNonRunEnvelopes = 4_096;
 
     // Allows time for the journal write and for activating the task type.
     private static readonly TimeSpan IngestTimeout = TimeSpan.FromSeconds(10);
 
     // Runs outside the actor's message loop, so that the actor stays responsive during slow signature verification.
-    private async Task<string?> CompareAsync(PeerId peer, Task<RunIds> ids, IActorRef self, IActorRef parent, CancellationToken cancellationToken)
+    private async Task<string?> SyncAsync(PeerId peer, Task<RunIds> ids, IActorRef self, IActorRef parent, CancellationToken cancellationToken)
     {
-        var left = MaxOthers;
+        var remaining = MaxNonRunEnvelopes;
         return await _services
-            .Neighbours.PullAsync(
+            .Sync.PullAsync(
                 peer,
-                new SetReconciliation(_taskType, (await ids.ConfigureAwait(false)).Held),
-                async (envelopes, wasWanted) =>
+                new SetReconciliation(_taskType, (await ids.ConfigureAwait(false)).Known),
+                async (envelopes, wasRequested) =>
                 {
-                    var (runs, others) = Sort(envelopes, wasWanted, self);
-                    left -= others.Count;
-                    return left >= 0
+                    var (runs, others) = VerifyAndPartition(envelopes, wasRequested, self);
+                    remaining -= others.Count;
+                    return remaining >= 0
                         && await StoreRunsAsync(runs, self).ConfigureAwait(false)
-                        && await IngestOthersAsync(others, self, parent, cancellationToken).ConfigureAwait(false);
+                        && await IngestNonRunEnvelopesAsync(others, self, parent, cancellationToken).ConfigureAwait(false);
                 },
                 cancellationToken
             )
@@ -39,24 +39,24 @@ internal sealed partial class TrajectoryExchangeActor
     }
 
     /// <summary>Verifies the envelopes and splits the valid envelopes into runs and other records.</summary>
-    private (List<(SignedEnvelope Envelope, KeptTrajectory Run)> Runs, List<SignedEnvelope> Others) Sort(
+    private (List<(SignedEnvelope Envelope, StoredTrajectory Run)> Runs, List<SignedEnvelope> Others) VerifyAndPartition(
         IReadOnlyList<ReadOnlyMemory<byte>> envelopes,
-        Func<string, bool> wasWanted,
+        Func<string, bool> wasRequested,
         IActorRef self
     )
     {
         var now = _services.Time.GetUtcNow();
-        var runs = new List<(SignedEnvelope, KeptTrajectory)>();
+        var runs = new List<(SignedEnvelope, StoredTrajectory)>();
         var others = new List<SignedEnvelope>();
         var rejected = new List<string>();
         foreach (var bytes in envelopes)
         {
-            if (SignedEnvelope.Open(bytes, now, out _) is not { } envelope || !wasWanted(envelope.Id))
+            if (SignedEnvelope.Open(bytes, now, out _) is not { } envelope || !wasRequested(envelope.Id))
             {
                 continue;
             }
 
-            if (envelope.Type == EnvelopeTypes.Trajectory && KeptTrajectory.ReadShared(envelope, _taskType, out _) is { } run)
+            if (envelope.Type == EnvelopeTypes.Trajectory && StoredTrajectory.ReadRemote(envelope, _taskType, out _) is { } run)
             {
                 runs.Add((envelope, run));
             }
@@ -74,24 +74,24 @@ internal sealed partial class TrajectoryExchangeActor
         return (runs, others);
     }
 
-    private async Task<bool> StoreRunsAsync(List<(SignedEnvelope Envelope, KeptTrajectory Run)> runs, IActorRef self)
+    private async Task<bool> StoreRunsAsync(List<(SignedEnvelope Envelope, StoredTrajectory Run)> runs, IActorRef self)
     {
-        var outcomes = await Task.WhenAll(runs.Select(run => _services.Store.KeepAsync(_taskType, run.Envelope, run.Run))).ConfigureAwait(false);
-        self.Tell(new TrajectoryMessages.RunsStored([.. runs.Where((_, i) => outcomes[i] == KeepOutcome.Kept).Select(run => run.Run)]));
-        return outcomes.All(outcome => outcome is KeepOutcome.Kept or KeepOutcome.Known);
+        var outcomes = await Task.WhenAll(runs.Select(run => _services.Store.AddAsync(_taskType, run.Envelope, run.Run))).ConfigureAwait(false);
+        self.Tell(new TrajectoryMessages.RunsStored([.. runs.Where((_, i) => outcomes[i] == RunWriteResult.Stored).Select(run => run.Run)]));
+        return outcomes.All(outcome => outcome is RunWriteResult.Stored or RunWriteResult.AlreadyExists);
     }
 
-    private static async Task<bool> IngestOthersAsync(List<SignedEnvelope> others, IActorRef self, IActorRef parent, CancellationToken cancellationToken)
+    private static async Task<bool> IngestNonRunEnvelopesAsync(List<SignedEnvelope> others, IActorRef self, IActorRef parent, CancellationToken cancellationToken)
     {
-        foreach (var ofOneType in others.GroupBy(envelope => envelope.Type))
+        foreach (var group in others.GroupBy(envelope => envelope.Type))
         {
-            var answer = await IngestAsync([.. ofOneType], parent, cancellationToken).ConfigureAwait(false);
-            if (answer is null)
+            var result = await IngestAsync([.. group], parent, cancellationToken).ConfigureAwait(false);
+            if (result is null)
             {
                 return false;
             }
 
-            Reject(answer.Rejected, self);
+            Reject(result.Rejected, self);
         }
 
         return true;

@@ -8,12 +8,12 @@ using Hyperspace.Actors.Learning.Trajectories;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>The memory-intensive child actors of a task type, which exist only while the task type is active. They are started and stopped together.</summary>
-internal sealed class ActiveParts
+internal sealed class TaskTypeChildren
 {
     private int _running = 4;
 
     /// <summary>Starts the actors as children of the actor that owns <paramref name="context"/>, and watches them.</summary>
-    public ActiveParts(IActorContext context, string taskType, LearningServices services, Akka.Hosting.IReadOnlyActorRegistry registry)
+    public TaskTypeChildren(IActorContext context, string taskType, LearningServices services, Akka.Hosting.IReadOnlyActorRegistry registry)
     {
         Runs = context.Watch(context.ActorOf(ActorProps.Create(() => new TrajectoryActor(taskType, services.Trajectories, services.Trust, registry)), "runs"));
         Reflector = context.Watch(context.ActorOf(ActorProps.Create(() => new ReflectorActor(services.RunReflector)), "reflector"));
@@ -39,7 +39,7 @@ internal sealed class ActiveParts
     public bool IsStopping { get; private set; }
 
     /// <summary>Returns the actor that persists envelopes of the given type. Not used for runs.</summary>
-    public IActorRef RecipientOf(string envelopeType) => envelopeType == Contracts.EnvelopeTypes.ExemplarCredits ? Contexts : Playbook;
+    public IActorRef GetRecipient(string envelopeType) => envelopeType == Contracts.EnvelopeTypes.ExemplarCredits ? Contexts : Playbook;
 
     /// <summary>Stops the child actors in sequence, so that each can finish its work and pass the results to the next.</summary>
     public void Stop()

@@ -14,12 +14,12 @@ internal sealed partial class TrajectoryActor
     // Comparisons are batched, because runs arrive by the hundreds and each comparison reads all runs.
     private static readonly TimeSpan ComparisonInterval = TimeSpan.FromSeconds(2);
 
-    private void ComparingAuthors() =>
+    private void RegisterAgreementHandlers() =>
         Receive<CompareAuthorsDue>(_ =>
         {
             var self = _services.Identity.PeerId.ToString();
             if (
-                _registry.TryGet<ActorKeys.Reputation>(out var reputation) && Agreement.Of(self, RunClaims.Of(self, _state.BestFirst)) is { Count: > 0 } replays
+                _registry.TryGet<ActorKeys.Reputation>(out var reputation) && Agreement.Of(self, RunClaims.FromRuns(self, _state.BestFirst)) is { Count: > 0 } replays
             )
             {
                 reputation.Tell(new ReputationCommands.Replayed(ReplaySources.TaskType(_taskType), replays));
@@ -30,21 +30,21 @@ internal sealed partial class TrajectoryActor
     /// Compares a new local run with other authors' earlier runs, which cannot have been copied from it. Applies only to the first local run with a given goal
     /// and shape.
     /// </summary>
-    private void ReportPredictions(KeptTrajectory own)
+    private void ReportPredictions(StoredTrajectory localRun)
     {
         var self = _services.Identity.PeerId.ToString();
-        List<KeptTrajectory> earlier = [.. _state.BestFirst, .. _arrived];
+        List<StoredTrajectory> earlier = [.. _state.BestFirst, .. _unrankedRuns];
         if (
             _registry.TryGet<ActorKeys.Reputation>(out var reputation)
-            && !earlier.Exists(run => run.Author == self && run.Goal == own.Goal && run.Shape == own.Shape)
-            && Agreement.Of(self, RunClaims.Of(self, [own, .. earlier.Where(run => run.Author != self)])) is { Count: > 0 } news
+            && !earlier.Exists(run => run.Author == self && run.Goal == localRun.Goal && run.Shape == localRun.Shape)
+            && Agreement.Of(self, RunClaims.FromRuns(self, [localRun, .. earlier.Where(run => run.Author != self)])) is { Count: > 0 } predictions
         )
         {
-            reputation.Tell(new ReputationCommands.Predicted(ReplaySources.TaskType(_taskType), news));
+            reputation.Tell(new ReputationCommands.Predicted(ReplaySources.TaskType(_taskType), predictions));
         }
     }
 
-    private void CompareAuthorsSoon()
+    private void ScheduleAuthorComparison()
     {
         if (!Timers.IsTimerActive(nameof(CompareAuthorsDue)))
         {

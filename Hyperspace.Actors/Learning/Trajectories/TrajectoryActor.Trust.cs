@@ -8,40 +8,40 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 internal sealed partial class TrajectoryActor
 {
     // Trust values change with every outcome, but an author rarely switches between trusted and untrusted.
-    private static readonly TimeSpan TrustInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan TrustCheckInterval = TimeSpan.FromSeconds(10);
 
     // Limits the cache, because the number of identities is unbounded and most of them have no runs in the working set.
-    private const int MaxKnownAuthors = 65_536;
+    private const int MaxCachedAuthors = 65_536;
 
     private Dictionary<string, bool> _trustedAuthors = [];
     private long _trustVersion;
 
     /// <summary>Creates an empty working set that uses the current trust values.</summary>
-    private TrajectoryState NoRuns()
+    private TrajectoryState CreateEmptyState()
     {
         _trustVersion = _trust?.Version ?? 0;
         var known = _trustedAuthors = new Dictionary<string, bool>(StringComparer.Ordinal);
         return TrajectoryState.Empty(_services.Identity.PeerId.ToString(), TrajectoryLimits.Default, author =>
-            known.TryGetValue(author, out var proven) ? proven : known[author] = _trust?.WeightOf(author) > 0
+            known.TryGetValue(author, out var isTrusted) ? isTrusted : known[author] = _trust?.WeightOf(author) > 0
         );
     }
 
-    private void Trusting()
+    private void RegisterTrustHandlers()
     {
         if (_trust is not null)
         {
-            Timers.StartPeriodicTimer(nameof(TrajectoryMessages.CheckTrust), TrajectoryMessages.CheckTrust.Instance, TrustInterval);
+            Timers.StartPeriodicTimer(nameof(TrajectoryMessages.CheckTrust), TrajectoryMessages.CheckTrust.Instance, TrustCheckInterval);
         }
 
         Receive<TrajectoryMessages.CheckTrust>(_ =>
         {
-            if (_trust!.Version == _trustVersion && _trustedAuthors.Count < MaxKnownAuthors)
+            if (_trust!.Version == _trustVersion && _trustedAuthors.Count < MaxCachedAuthors)
             {
                 return;
             }
 
             var wasFull = _state.IsFull;
-            Rank([]);
+            Rerank([]);
             if (wasFull || _state.IsFull)
             {
                 _services
@@ -49,21 +49,21 @@ internal sealed partial class TrajectoryActor
                     .PipeTo(Self, success: envelopes => new Reloaded(envelopes), failure: e => new ReloadFailed(e));
             }
         });
-        Receive<Reloaded>(again => Rank(Read(again.Envelopes)));
+        Receive<Reloaded>(reloaded => Rerank(ReadRuns(reloaded.Envelopes)));
         Receive<ReloadFailed>(failed =>
             _log.Warning(failed.Cause, "Failed to reload the runs of task type {0} after a trust change. The next trust change will retry.", _taskType)
         );
     }
 
     /// <summary>Ranks the working set together with the given runs, using the current trust values.</summary>
-    private void Rank(IReadOnlyList<KeptTrajectory> also)
+    private void Rerank(IReadOnlyList<StoredTrajectory> additionalRuns)
     {
         var before = _state.BestFirst;
-        _state = NoRuns().AddRange([.. before, .. also]);
+        _state = CreateEmptyState().AddRange([.. before, .. additionalRuns]);
         if (!_state.BestFirst.SequenceEqual(before))
         {
-            Context.Parent.Tell(new TrajectoryMessages.ExperienceChanged(_state.BestFirst, _state.Footprint + _attempts.Footprint));
-            CompareAuthorsSoon();
+            Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
+            ScheduleAuthorComparison();
         }
     }
 

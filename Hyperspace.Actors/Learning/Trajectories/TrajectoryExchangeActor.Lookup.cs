@@ -19,7 +19,7 @@ internal sealed partial class TrajectoryExchangeActor
         var (found, _) = await _services
             .Store.FindAsync(_taskType, [Convert.FromHexString(get.TrajectoryId)], TrajectoryRules.MaxEnvelopeBytes)
             .ConfigureAwait(false);
-        if (found.Count == 0 || KeptTrajectory.Read(found[0], _taskType, out _) is not { } record)
+        if (found.Count == 0 || StoredTrajectory.Read(found[0], _taskType, out _) is not { } record)
         {
             return new Refusal(ErrorCodes.NotFound, "No run with this id is stored for the task type. Follow the task type to receive runs from neighboring peers.");
         }
@@ -27,15 +27,15 @@ internal sealed partial class TrajectoryExchangeActor
         var signed = record.Parse();
         if (signed.BodyHash.IsEmpty)
         {
-            return new TrajectoryFound(TrajectoryWire.ToView(record), Full: true);
+            return new TrajectoryFound(TrajectoryMapper.ToView(record), Full: true);
         }
 
         if (!get.Full)
         {
-            return new TrajectoryFound(TrajectoryWire.ToView(record), Full: false);
+            return new TrajectoryFound(TrajectoryMapper.ToView(record), Full: false);
         }
 
-        var (whole, refusal) = await _services.Bodies.WholeAsync(found[0].Author, signed, cancellationToken).ConfigureAwait(false);
-        return whole is null ? refusal! : new TrajectoryFound(TrajectoryWire.ToView(record, signed, whole), Full: true);
+        var (full, refusal) = await _services.Bodies.GetFullRunAsync(found[0].Author, signed, cancellationToken).ConfigureAwait(false);
+        return full is null ? refusal! : new TrajectoryFound(TrajectoryMapper.ToView(record, signed, full), Full: true);
     }
 }

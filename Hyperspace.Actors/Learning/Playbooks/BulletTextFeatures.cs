@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// "with mode=any" does not match "with mode=all". Keywords are numbers, quoted, compound or contracted words, words with a capital letter (names), and words
 /// that negate or reverse a sentence.
 /// </summary>
-internal sealed class BulletText
+internal sealed class BulletTextFeatures
 {
     // The threshold cos ≥ 0.90 (ACE, arXiv:2510.04618), squared for integer arithmetic: dot² · 100 ≥ 81 · |a|² · |b|².
     private const long ThresholdNumerator = 81;
@@ -18,7 +18,7 @@ internal sealed class BulletText
     private const ulong FnvPrime = 1_099_511_628_211;
 
     // Words that can reverse the meaning of a sentence. Listing one word of a pair of opposites is enough.
-    private static readonly FrozenSet<string> Turns = FrozenSet.ToFrozenSet(
+    private static readonly FrozenSet<string> PolarityWords = FrozenSet.ToFrozenSet(
         [
             "no",
             "not",
@@ -104,7 +104,7 @@ internal sealed class BulletText
     );
 
     // Stems of words that have an opposite and many inflected forms.
-    private static readonly string[] TurningStems =
+    private static readonly string[] PolarityStems =
     [
         "enabl",
         "disabl",
@@ -171,7 +171,7 @@ internal sealed class BulletText
     private readonly long[] _counts;
     private readonly long _norm;
 
-    private BulletText(string key, SortedDictionary<ulong, long> features)
+    private BulletTextFeatures(string key, SortedDictionary<ulong, long> features)
     {
         Key = key;
         _features = [.. features.Keys];
@@ -183,7 +183,7 @@ internal sealed class BulletText
     public string Key { get; }
 
     /// <summary>Extracts the features of a string of at most <see cref="PlaybookRules.MaxTextBytes"/> bytes.</summary>
-    public static BulletText Of(string text)
+    public static BulletTextFeatures FromText(string text)
     {
         var lower = text.ToLowerInvariant();
         var features = new SortedDictionary<ulong, long>();
@@ -193,7 +193,7 @@ internal sealed class BulletText
             features[hash] = features.GetValueOrDefault(hash) + 1;
         }
 
-        var words = WordsOf(lower);
+        var words = SplitWords(lower);
         for (var i = 0; i < words.Count; i++)
         {
             Add('w', words[i]);
@@ -209,11 +209,11 @@ internal sealed class BulletText
             Add('c', line.AsSpan(i, 3));
         }
 
-        return new BulletText(KeyOf(text), features);
+        return new BulletTextFeatures(BuildKey(text), features);
     }
 
     /// <summary>Returns true if the keys match and the cosine similarity is at least 0.90. The computation is exact.</summary>
-    public bool IsNear(BulletText other)
+    public bool IsNearDuplicateOf(BulletTextFeatures other)
     {
         if (Key != other.Key)
         {
@@ -240,7 +240,7 @@ internal sealed class BulletText
         return (Int128)dot * dot * ThresholdDenominator >= (Int128)_norm * other._norm * ThresholdNumerator;
     }
 
-    private static List<string> WordsOf(string lower)
+    private static List<string> SplitWords(string lower)
     {
         var words = new List<string>();
         var word = new StringBuilder();
@@ -260,16 +260,16 @@ internal sealed class BulletText
         return words;
     }
 
-    private static string KeyOf(string text) =>
+    private static string BuildKey(string text) =>
         string.Join(
             ' ',
             text.Split(' ', StringSplitOptions.RemoveEmptyEntries)
                 .Select(token => token.Trim('.', ',', ';', ':', '!', '?', '(', ')'))
-                .Where(token => token.Any(c => !char.IsLetter(c) || char.IsUpper(c)) || IsTurn(token))
+                .Where(token => token.Any(c => !char.IsLetter(c) || char.IsUpper(c)) || IsPolarityWord(token))
                 .Select(token => token.ToLowerInvariant())
         );
 
-    private static bool IsTurn(string word) => Turns.Contains(word) || Array.Exists(TurningStems, stem => word.StartsWith(stem, StringComparison.Ordinal));
+    private static bool IsPolarityWord(string word) => PolarityWords.Contains(word) || Array.Exists(PolarityStems, stem => word.StartsWith(stem, StringComparison.Ordinal));
 
     private static ulong Hash(char kind, ReadOnlySpan<char> feature)
     {

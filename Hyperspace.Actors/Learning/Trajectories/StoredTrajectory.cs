@@ -8,10 +8,10 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>The pool that a run is stored in. Each pool has its own limit, so runs in one pool never evict runs in another.</summary>
 internal enum RunPool
 {
-    /// <summary>Runs with a reward above <see cref="KeptTrajectory.FailureReward"/>.</summary>
+    /// <summary>Runs with a reward above <see cref="StoredTrajectory.MaxFailureReward"/>.</summary>
     Runs,
 
-    /// <summary>Runs with a reward of at most <see cref="KeptTrajectory.FailureReward"/>.</summary>
+    /// <summary>Runs with a reward of at most <see cref="StoredTrajectory.MaxFailureReward"/>.</summary>
     Failures,
 
     /// <summary>Runs that repair a failed run.</summary>
@@ -22,37 +22,37 @@ internal enum RunPool
 /// A validated run in the working set. It holds the data for ranking and search, and the payload, which is parsed on demand. The signed envelope is in
 /// <see cref="IExperienceStore"/>.
 /// </summary>
-internal sealed class KeptTrajectory
+internal sealed class StoredTrajectory
 {
     /// <summary>The minimum reward at which a run counts as a success.</summary>
-    public const double SuccessReward = 0.7;
+    public const double MinSuccessReward = 0.7;
 
     /// <summary>The maximum reward at which a run counts as a failure.</summary>
-    public const double FailureReward = 0.3;
+    public const double MaxFailureReward = 0.3;
 
     // The measured size of this object, its strings, and its entries in the working set's collections.
-    private const int Overhead = 640;
+    private const int OverheadBytes = 640;
 
     private readonly ReadOnlyMemory<byte> _payload;
     private readonly uint[] _terms;
 
-    private KeptTrajectory(SignedEnvelope envelope, Trajectory run)
+    private StoredTrajectory(SignedEnvelope envelope, Trajectory run)
     {
         _payload = envelope.Payload;
-        var terms = Trajectories.Terms.Of(run.Input);
-        _terms = Trajectories.Terms.HashesOf(terms);
+        var terms = Trajectories.InputTerms.Extract(run.Input);
+        _terms = Trajectories.InputTerms.ComputeHashes(terms);
         Id = envelope.Id;
-        Author = AuthorNames.Of(envelope.Author);
+        Author = AuthorIdCache.GetString(envelope.Author);
         Time = envelope.Time;
         Size = envelope.Bytes.Length;
-        Goal = Trajectories.Terms.GoalOf(terms);
-        Shape = TrajectoryShape.Of(run);
+        Goal = Trajectories.InputTerms.ComputeGoal(terms);
+        Shape = TrajectoryShape.Compute(run);
         Reward = run.Reward;
         Tries = run.Tries;
         Successes = run.Successes;
         HasInput = run.Input.Length > 0;
         Repairs = run.Repairs.IsEmpty ? null : Convert.ToHexStringLower(run.Repairs.Span);
-        BodyHash = CompactRecord.BodyHashOf(run);
+        BodyHash = RunCompaction.GetBodyHash(run);
     }
 
     /// <summary>The run's id, which is the hash of its envelope.</summary>
@@ -92,10 +92,10 @@ internal sealed class KeptTrajectory
     public bool HasInput { get; }
 
     /// <summary>Whether the run succeeded and is not a repair.</summary>
-    public bool IsSuccess => !IsRepair && Reward >= SuccessReward;
+    public bool IsSuccess => !IsRepair && Reward >= MinSuccessReward;
 
     /// <summary>Whether the run failed and is not a repair.</summary>
-    public bool IsFailure => !IsRepair && Reward <= FailureReward;
+    public bool IsFailure => !IsRepair && Reward <= MaxFailureReward;
 
     /// <summary>The pool that the run belongs to.</summary>
     public RunPool Pool =>
@@ -110,17 +110,17 @@ internal sealed class KeptTrajectory
     public string? Repairs { get; }
 
     /// <summary>Whether the run is a repair that was verified to succeed. Any other repair is ignored, regardless of the reward that it claims.</summary>
-    public bool IsVerifiedRepair => IsRepair && Reward >= SuccessReward;
+    public bool IsVerifiedRepair => IsRepair && Reward >= MinSuccessReward;
 
     /// <summary>The approximate memory usage in bytes.</summary>
-    public int Footprint => _payload.Length + (_terms.Length * sizeof(uint)) + Overhead;
+    public int EstimatedBytes => _payload.Length + (_terms.Length * sizeof(uint)) + OverheadBytes;
 
     /// <summary>Whether the run can be shown as an example.</summary>
     public bool IsExemplar => IsSuccess || IsVerifiedRepair;
 
     /// <summary>A total order: by descending reward, then newest first, then by id.</summary>
-    public static IComparer<KeptTrajectory> BestFirst { get; } =
-        Comparer<KeptTrajectory>.Create(
+    public static IComparer<StoredTrajectory> BestFirst { get; } =
+        Comparer<StoredTrajectory>.Create(
             (a, b) =>
             {
                 var byReward = b.Reward.CompareTo(a.Reward);
@@ -134,27 +134,27 @@ internal sealed class KeptTrajectory
 
     /// <summary>
     /// Reads a run received from another peer. Works like <see cref="Read"/>, but also rejects envelopes larger than
-    /// <see cref="TrajectoryRules.MaxSharedBytes"/>, which an honest peer never sends.
+    /// <see cref="TrajectoryRules.MaxSharedEnvelopeBytes"/>, which an honest peer never sends.
     /// </summary>
-    public static KeptTrajectory? ReadShared(SignedEnvelope envelope, string taskType, out Refusal? refusal)
+    public static StoredTrajectory? ReadRemote(SignedEnvelope envelope, string taskType, out Refusal? refusal)
     {
-        if (envelope.Bytes.Length <= TrajectoryRules.MaxSharedBytes)
+        if (envelope.Bytes.Length <= TrajectoryRules.MaxSharedEnvelopeBytes)
         {
             return Read(envelope, taskType, out refusal);
         }
 
         refusal = new Refusal(
             ErrorCodes.TooLarge,
-            $"The run is {envelope.Bytes.Length} bytes; the maximum for a shared run is {TrajectoryRules.MaxSharedBytes}. "
+            $"The run is {envelope.Bytes.Length} bytes; the maximum for a shared run is {TrajectoryRules.MaxSharedEnvelopeBytes}. "
                 + $"Larger runs must be truncated before they are signed."
         );
         return null;
     }
 
     /// <summary>Reads a run from a verified envelope. Returns null and sets a refusal if the payload is not a valid run of the task type.</summary>
-    public static KeptTrajectory? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
+    public static StoredTrajectory? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
     {
-        refusal = TrajectoryRules.CheckSize(envelope.Bytes.Length);
+        refusal = TrajectoryRules.ValidateSize(envelope.Bytes.Length);
         if (refusal is not null)
         {
             return null;
@@ -174,7 +174,7 @@ internal sealed class KeptTrajectory
         refusal =
             envelope.Type != EnvelopeTypes.Trajectory ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a trajectory.")
             : run.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The trajectory's task type does not match the topic.")
-            : TrajectoryRules.Check(run);
-        return refusal is null ? new KeptTrajectory(envelope, run) : null;
+            : TrajectoryRules.Validate(run);
+        return refusal is null ? new StoredTrajectory(envelope, run) : null;
     }
 }

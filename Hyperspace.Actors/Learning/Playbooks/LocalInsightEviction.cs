@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// The eviction policy for this peer's bullet counters. Counters that are fully covered by a local tombstone are evicted first, because the tombstone contains
 /// their values. Otherwise the policy keeps the counters with the most evidence, and the newest counters, which have not had time to collect evidence.
 /// </summary>
-internal static class OwnInsights
+internal static class LocalInsightEviction
 {
     // One slot in four is reserved for the newest counters.
     private const int NewestShare = 4;
@@ -20,13 +20,13 @@ internal static class OwnInsights
 
     /// <summary>Returns the record to evict. The record's rank does not depend on the order of arrival, provided that the tombstones are the same.</summary>
     /// <param name="records">The records, numbering one more than the limit.</param>
-    /// <param name="tombstoneOf">A function that returns this peer's tombstone for a bullet, or null if there is none.</param>
-    public static InsightRecord Last(IReadOnlyCollection<InsightRecord> records, Func<string, TombstoneRecord?> tombstoneOf)
+    /// <param name="findTombstone">A function that returns this peer's tombstone for a bullet, or null if there is none.</param>
+    public static InsightRecord SelectRecordToEvict(IReadOnlyCollection<InsightRecord> records, Func<string, TombstoneRecord?> findTombstone)
     {
         var ranked = records
-            .Select(record => (Record: record, Tombstone: tombstoneOf(record.BulletId)))
+            .Select(record => (Record: record, Tombstone: findTombstone(record.BulletId)))
             .Select(entry =>
-                (entry.Record, entry.Tombstone, Beyond: entry.Record.Evidence.Beyond(entry.Tombstone?.SeenOf(entry.Record.Author) ?? default).Total)
+                (entry.Record, entry.Tombstone, Beyond: entry.Record.Evidence.Subtract(entry.Tombstone?.GetCoveredEvidence(entry.Record.Author) ?? default).Total)
             )
             .OrderByDescending(entry => entry.Tombstone is null || entry.Beyond > 0)
             .ThenByDescending(entry => entry.Beyond)

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>Converts runs between the API records and the signed protobuf messages.</summary>
-internal static class TrajectoryWire
+internal static class TrajectoryMapper
 {
     /// <summary>The maximum total size of the runs in one reply, in bytes. The limit exists because a reply may be sent between processes.</summary>
     private const int MaxReplyBytes = 4 * 1024 * 1024;
@@ -45,7 +45,7 @@ internal static class TrajectoryWire
             return null;
         }
 
-        if (TrajectoryRules.CheckSession(record.SessionId) is { } tooLong)
+        if (TrajectoryRules.ValidateSessionId(record.SessionId) is { } tooLong)
         {
             refusal = tooLong;
             return null;
@@ -83,22 +83,22 @@ internal static class TrajectoryWire
         );
 
         // Validate sizes before the redaction patterns scan the text, and again afterward, because a placeholder can be longer than the secret.
-        refusal = TrajectoryRules.Check(run);
+        refusal = TrajectoryRules.Validate(run);
         if (refusal is null)
         {
             replacements = TrajectoryRedaction.Apply(run);
-            refusal = TrajectoryRules.Check(run);
+            refusal = TrajectoryRules.Validate(run);
         }
 
         return refusal is null ? run : null;
     }
 
     /// <summary>Converts a stored run to the view that is returned to callers.</summary>
-    public static TrajectoryView ToView(KeptTrajectory kept) => ToView(kept.Id, kept.Author, kept.Parse());
+    public static TrajectoryView ToView(StoredTrajectory stored) => ToView(stored.Id, stored.Author, stored.Parse());
 
     /// <summary>Converts a full run to the view that is returned to callers. Fields that exist only in the signed record are copied from that record.</summary>
-    public static TrajectoryView ToView(KeptTrajectory kept, Trajectory record, Trajectory whole) =>
-        ToView(kept.Id, kept.Author, whole) with
+    public static TrajectoryView ToView(StoredTrajectory stored, Trajectory record, Trajectory full) =>
+        ToView(stored.Id, stored.Author, full) with
         {
             Tries = (int)record.Tries,
             Successes = (int)record.Successes,
@@ -110,12 +110,12 @@ internal static class TrajectoryWire
     {
         var run = FromRecord(record, now, out var replacements, out refusal);
         var bytes = run?.CalculateSize() ?? 0;
-        refusal ??= TrajectoryRules.CheckSize(bytes);
-        return refusal is null ? new TrajectoryPreview(ToView("", self, run!), replacements, bytes, BodyByHash: CompactRecord.Of(run!).Body is not null) : null;
+        refusal ??= TrajectoryRules.ValidateSize(bytes);
+        return refusal is null ? new TrajectoryPreview(ToView("", self, run!), replacements, bytes, BodyByHash: RunCompaction.Compact(run!).Body is not null) : null;
     }
 
     /// <summary>Converts runs to views in order, stopping when the total envelope size would exceed <see cref="MaxReplyBytes"/>.</summary>
-    public static IReadOnlyList<TrajectoryView> ToViews(IEnumerable<KeptTrajectory> runs)
+    public static IReadOnlyList<TrajectoryView> ToViews(IEnumerable<StoredTrajectory> runs)
     {
         var bytes = 0;
         return [.. runs.TakeWhile(run => (bytes += run.Size) <= MaxReplyBytes).Select(ToView)];

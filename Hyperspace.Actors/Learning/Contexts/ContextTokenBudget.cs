@@ -7,13 +7,13 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <param name="Bullets">The highest-ranked bullets that fit.</param>
 /// <param name="Exemplars">The highest-ranked exemplars that fit into the remaining budget.</param>
 /// <param name="Tokens">The total token count of the bullets and exemplars.</param>
-internal sealed record FittedContext(IReadOnlyList<BulletView> Bullets, IReadOnlyList<KeptTrajectory> Exemplars, int Tokens);
+internal sealed record FittedContext(IReadOnlyList<BulletView> Bullets, IReadOnlyList<StoredTrajectory> Exemplars, int Tokens);
 
 /// <summary>Fits bullets, then exemplars, into a token budget. Items are taken in rank order, and items that do not fit are skipped.</summary>
-internal static class ContextFit
+internal static class ContextTokenBudget
 {
     /// <summary>The maximum number of exemplars when no token budget is set.</summary>
-    public const int DefaultExemplars = 3;
+    public const int DefaultExemplarCount = 3;
 
     /// <summary>The maximum number of exemplars when a token budget is set.</summary>
     public const int MaxExemplars = 8;
@@ -22,32 +22,32 @@ internal static class ContextFit
     private const int MaxCharactersPerToken = 128;
 
     // Only this many top candidates are considered, so a low-ranked item is not selected just because it is short.
-    private const int MaxTried = 64;
+    private const int MaxCandidates = 64;
 
     /// <summary>Selects the bullets and exemplars of a context.</summary>
     /// <param name="bullets">The candidate bullets, best first. Bullets that have only untrusted authors are used only if there are no other bullets.</param>
     /// <param name="exemplars">The candidate exemplars, best first.</param>
     /// <param name="maxBullets">The maximum number of bullets.</param>
     /// <param name="budget">The maximum number of tokens, or null for no limit.</param>
-    /// <param name="count">A function that counts the tokens in a string.</param>
-    public static FittedContext Fit(IReadOnlyList<BulletView> bullets, IEnumerable<Exemplar> exemplars, int maxBullets, int? budget, Func<string, int> count)
+    /// <param name="countTokens">A function that counts the tokens in a string.</param>
+    public static FittedContext Fit(IReadOnlyList<BulletView> bullets, IEnumerable<Exemplar> exemplars, int maxBullets, int? budget, Func<string, int> countTokens)
     {
-        var left = budget ?? int.MaxValue;
-        IReadOnlyList<T> Take<T>(IEnumerable<T> candidates, int most, Func<T, string> textOf)
+        var remainingTokens = budget ?? int.MaxValue;
+        IReadOnlyList<T> Take<T>(IEnumerable<T> candidates, int maxCount, Func<T, string> format)
         {
             var taken = new List<T>();
             foreach (var candidate in candidates)
             {
-                if (taken.Count == most || left <= 0)
+                if (taken.Count == maxCount || remainingTokens <= 0)
                 {
                     break;
                 }
 
-                var text = textOf(candidate);
-                if (text.Length <= (long)left * MaxCharactersPerToken && count(text) is var tokens && tokens <= left)
+                var text = format(candidate);
+                if (text.Length <= (long)remainingTokens * MaxCharactersPerToken && countTokens(text) is var tokens && tokens <= remainingTokens)
                 {
                     taken.Add(candidate);
-                    left -= tokens;
+                    remainingTokens -= tokens;
                 }
             }
 
@@ -55,18 +55,18 @@ internal static class ContextFit
         }
 
         var trusted = bullets.Where(bullet => bullet.Authors > 0).ToList();
-        var chosen = Take((trusted.Count > 0 ? trusted : bullets).Take(Math.Max(maxBullets, MaxTried)), maxBullets, TextOf);
-        var examples = Take(exemplars.Select(exemplar => exemplar.Run).Take(MaxTried), budget is null ? DefaultExemplars : MaxExemplars, TextOf);
-        return new FittedContext(chosen, examples, (budget ?? int.MaxValue) - left);
+        var chosen = Take((trusted.Count > 0 ? trusted : bullets).Take(Math.Max(maxBullets, MaxCandidates)), maxBullets, ToPromptText);
+        var examples = Take(exemplars.Select(exemplar => exemplar.Run).Take(MaxCandidates), budget is null ? DefaultExemplarCount : MaxExemplars, ToPromptText);
+        return new FittedContext(chosen, examples, (budget ?? int.MaxValue) - remainingTokens);
     }
 
     /// <summary>Formats a bullet as a line of a prompt.</summary>
-    public static string TextOf(BulletView bullet) => $"- {bullet.Text}\n";
+    public static string ToPromptText(BulletView bullet) => $"- {bullet.Text}\n";
 
     /// <summary>Formats a run as prompt text: the input, each step with its result, and the output.</summary>
-    public static string TextOf(KeptTrajectory kept)
+    public static string ToPromptText(StoredTrajectory stored)
     {
-        var run = kept.Parse();
+        var run = stored.Parse();
         var steps = run.Steps.Select(step => $"{step.Thought}\n{step.Name} {step.Input}\n{step.Output}{step.Error}\n");
         return $"{run.Input}\n{string.Concat(steps)}{run.Output}\n";
     }

@@ -10,8 +10,8 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <param name="Self">This peer's id.</param>
 /// <param name="Credits">The signed exemplar counters of all peers.</param>
 /// <param name="WeightOf">A function that returns the weight of a peer id, from 0 to 1. This peer has weight 1.</param>
-/// <param name="Own">This peer's current counters, which may be newer than its signed counters, or null to use the signed counters.</param>
-internal sealed record ExemplarValue(string Self, CreditState Credits, Func<string, double> WeightOf, IReadOnlyDictionary<string, ExemplarTally>? Own = null)
+/// <param name="LocalCounters">This peer's current counters, which may be newer than its signed counters, or null to use the signed counters.</param>
+internal sealed record ExemplarScorer(string Self, CreditState Credits, Func<string, double> WeightOf, IReadOnlyDictionary<string, ExemplarTally>? LocalCounters = null)
 {
     /// <summary>The score of a run that has not been shown yet.</summary>
     public const double Prior = 0.5;
@@ -20,31 +20,31 @@ internal sealed record ExemplarValue(string Self, CreditState Credits, Func<stri
     public const double PriorRetrievals = 4;
 
     /// <summary>The maximum number of retrievals that count for one author, so that no author can outvote the rest by volume.</summary>
-    public const ulong AuthorCap = 32;
+    public const ulong MaxRetrievalsPerAuthor = 32;
 
     /// <summary>Returns the run's score, from 0 to 1. An author's counters for its own runs are ignored, unless the author is this peer.</summary>
-    public double Of(KeptTrajectory run)
+    public double Score(StoredTrajectory run)
     {
         var (succeeded, retrieved) = (Prior * PriorRetrievals, PriorRetrievals);
         void Count(double weight, ExemplarTally credit)
         {
             // Scale the counts down to the cap while preserving the success rate.
-            weight *= Math.Min(1, AuthorCap / (double)credit.Retrieved);
+            weight *= Math.Min(1, MaxRetrievalsPerAuthor / (double)credit.Retrieved);
             succeeded += weight * credit.Succeeded;
             retrieved += weight * credit.Retrieved;
         }
 
-        if (Own is not null && Own.TryGetValue(run.Id, out var own))
+        if (LocalCounters is not null && LocalCounters.TryGetValue(run.Id, out var local))
         {
-            Count(1, own);
+            Count(1, local);
         }
 
-        foreach (var record in Credits.Of(run.Id))
+        foreach (var record in Credits.GetRecords(run.Id))
         {
-            var isOwn = record.Author == Self;
-            if (isOwn ? Own is null : record.Author != run.Author)
+            var isLocal = record.Author == Self;
+            if (isLocal ? LocalCounters is null : record.Author != run.Author)
             {
-                Count(isOwn ? 1 : WeightOf(record.Author), new ExemplarTally(record.Retrieved, record.Succeeded));
+                Count(isLocal ? 1 : WeightOf(record.Author), new ExemplarTally(record.Retrieved, record.Succeeded));
             }
         }
 

@@ -13,19 +13,19 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <param name="Run">The run that was read from the envelope.</param>
 /// <param name="Signed">The protobuf message that was signed.</param>
 /// <param name="Body">The full run if the signed message is a compact record, or null otherwise.</param>
-internal sealed record OwnRun(SignedEnvelope Envelope, KeptTrajectory Run, Trajectory Signed, RunBody? Body)
+internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, Trajectory Signed, RunBody? Body)
 {
     /// <summary>Validates and signs the run in a record request. Returns null and sets a refusal if the run is invalid.</summary>
     /// <param name="command">The record request.</param>
-    /// <param name="kept">The stored runs of the task type.</param>
+    /// <param name="storedRuns">The stored runs of the task type.</param>
     /// <param name="attempts">This peer's attempt counts for the goals of the task type.</param>
     /// <param name="keys">This peer's signing keys.</param>
     /// <param name="time">The envelope's timestamp.</param>
     /// <param name="now">The time at which the run is recorded.</param>
     /// <param name="refusal">The reason that the run was rejected, or null on success.</param>
-    public static OwnRun? Make(
+    public static LocalRun? Create(
         TrajectoryCommands.Record command,
-        IReadOnlyCollection<KeptTrajectory> kept,
+        IReadOnlyCollection<StoredTrajectory> storedRuns,
         GoalAttempts attempts,
         KeyPair keys,
         HybridTime time,
@@ -33,55 +33,55 @@ internal sealed record OwnRun(SignedEnvelope Envelope, KeptTrajectory Run, Traje
         out Refusal? refusal
     )
     {
-        var whole = TrajectoryWire.FromRecord(command, now, out refusal);
-        refusal ??= TrajectoryRules.CheckSize(whole!.CalculateSize());
+        var whole = TrajectoryMapper.FromRecord(command, now, out refusal);
+        refusal ??= TrajectoryRules.ValidateSize(whole!.CalculateSize());
         if (refusal is not null)
         {
             return null;
         }
 
-        var (signed, body) = CompactRecord.Of(whole!);
-        (signed.Tries, signed.Successes) = TriesOf(signed, attempts, kept, AuthorNames.Of(keys.PeerId));
+        var (signed, body) = RunCompaction.Compact(whole!);
+        (signed.Tries, signed.Successes) = CountAttempts(signed, attempts, storedRuns, AuthorIdCache.GetString(keys.PeerId));
         var envelope = SignedEnvelope.Seal(keys, EnvelopeTypes.Trajectory, signed.ToByteArray(), time);
-        if (KeptTrajectory.Read(envelope, command.TaskType, out refusal) is not { } run)
+        if (StoredTrajectory.Read(envelope, command.TaskType, out refusal) is not { } run)
         {
             return null;
         }
 
-        if (run.Repairs is { } repaired && !kept.Any(failed => failed.Id == repaired && failed.IsFailure && failed.Goal == run.Goal))
+        if (run.Repairs is { } repaired && !storedRuns.Any(failed => failed.Id == repaired && failed.IsFailure && failed.Goal == run.Goal))
         {
             refusal = new Refusal(ErrorCodes.InvalidParams, "'repairs' does not refer to a stored failed run with the same input. Record the run without 'repairs'.");
             return null;
         }
 
-        return new OwnRun(envelope, run, signed, body);
+        return new LocalRun(envelope, run, signed, body);
     }
 
     /// <summary>
     /// Returns the attempt and success counts for a run's goal, including the run itself. Both are 0 for a repair, which is not an attempt. If the goal has no
     /// tracked counts, they are taken from the author's stored runs.
     /// </summary>
-    private static (uint Tries, uint Successes) TriesOf(Trajectory run, GoalAttempts attempts, IEnumerable<KeptTrajectory> kept, string author)
+    private static (uint Tries, uint Successes) CountAttempts(Trajectory run, GoalAttempts attempts, IEnumerable<StoredTrajectory> storedRuns, string author)
     {
         if (!run.Repairs.IsEmpty)
         {
             return (0, 0);
         }
 
-        var goal = Terms.GoalOf(Terms.Of(run.Input));
+        var goal = InputTerms.ComputeGoal(InputTerms.Extract(run.Input));
         var before = attempts.Find(goal)
-            ?? kept.Where(known => known.Author == author && known.Goal == goal && !known.IsRepair)
+            ?? storedRuns.Where(known => known.Author == author && known.Goal == goal && !known.IsRepair)
                 .Select(known => new Attempts(known.Tries, known.Successes))
                 .DefaultIfEmpty()
                 .MaxBy(known => known.Tries);
         var tries = Math.Min(TrajectoryRules.MaxTries, before.Tries + 1);
-        return (tries, Math.Min(tries, before.Successes + (run.Reward >= KeptTrajectory.SuccessReward ? 1U : 0)));
+        return (tries, Math.Min(tries, before.Successes + (run.Reward >= StoredTrajectory.MinSuccessReward ? 1U : 0)));
     }
 
     /// <summary>
     /// Returns the outcome that a run implies for each tool that it called. A failed step, or any step of a failed run, counts against its tool.
     /// </summary>
-    public static IReadOnlyList<CapabilityOutcome> OutcomesOf(KeptTrajectory run, Trajectory signed) =>
+    public static IReadOnlyList<CapabilityOutcome> GetToolOutcomes(StoredTrajectory run, Trajectory signed) =>
         !run.HasInput
             ? []
             :

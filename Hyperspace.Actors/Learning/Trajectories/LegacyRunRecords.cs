@@ -1,0 +1,29 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Trajectories.Wire;
+using Hyperspace.Contracts.State;
+
+namespace Hyperspace.Actors.Learning.Trajectories;
+
+/// <summary>Reads the local runs that older versions stored in the peer's database, separately from their copy of the SQLite file.</summary>
+internal static class LegacyRunRecords
+{
+    /// <summary>The arguments of the original call to <see cref="IExperienceStore.RecordAsync"/>.</summary>
+    public sealed record RecordedRun(string TaskType, SignedEnvelope Envelope, StoredTrajectory Run, RunOrigin Origin, RunBody? Body);
+
+    /// <summary>Parses a legacy record. Returns null if the run is invalid under the rules of this build.</summary>
+    public static RecordedRun? Read(byte[] bytes)
+    {
+        var legacy = LateRun.Parser.ParseFrom(bytes);
+        return
+            SignedEnvelope.OpenStored(legacy.Envelope.Memory, Convert.ToHexStringLower(legacy.Id.Span)) is { } envelope
+            && StoredTrajectory.Read(envelope, legacy.TaskType, out _) is { } run
+            ? new RecordedRun(
+                legacy.TaskType,
+                envelope,
+                run,
+                new RunOrigin(legacy.HasContextId ? legacy.ContextId : null, legacy.HasSessionId ? new SessionId(legacy.SessionId) : null),
+                legacy.BodyHash.IsEmpty ? null : new RunBody(Convert.ToHexStringLower(legacy.BodyHash.Span), legacy.Body.Memory)
+            )
+            : null;
+    }
+}
