@@ -100,7 +100,7 @@ public interface ISwitch
     /// Returns the remote IP addresses of the open connections to <paramref name="peer"/>. Relayed connections are excluded because their address is the
     /// relay's.
     /// </summary>
-    IReadOnlyList<IPAddress> RemoteIpsOf(PeerId peer) => [];
+    IReadOnlyList<IPAddress> GetRemoteIps(PeerId peer) => [];
 
     /// <summary>
     /// Sets the value of a tag on a peer (go-libp2p: TagPeer). When there are too many connections, peers with the lowest sum of tag values are disconnected
@@ -109,7 +109,7 @@ public interface ISwitch
     void Tag(PeerId peer, string tag, int value) { }
 
     /// <summary>Adds or removes a protection tag. Connections to a peer with at least one protection tag are never trimmed.</summary>
-    void Protect(PeerId peer, string tag, bool needed) { }
+    void Protect(PeerId peer, string tag, bool isProtected) { }
 
     /// <summary>Returns the peer store entry for a peer, or null if the peer is unknown.</summary>
     PeerRecord? Find(PeerId peer);

@@ -17,7 +17,7 @@ public sealed class MessageTooLargeException(ulong announced, int limit)
 /// <summary>Reads and writes uvarint length-prefixed messages, the framing that most libp2p protocols use.</summary>
 public static class LengthPrefixed
 {
-    private const int FirstChunk = 64 * 1024;
+    private const int InitialBufferSize = 64 * 1024;
 
     /// <summary>
     /// Reads one message, or returns null if the remote peer closed its write side between messages. The length is validated before any allocation, and the
@@ -41,7 +41,7 @@ public static class LengthPrefixed
         }
 
         var length = (int)announced;
-        var message = new byte[Math.Min(length, FirstChunk)];
+        var message = new byte[Math.Min(length, InitialBufferSize)];
         for (var read = 0; read < length; )
         {
             if (read == message.Length)
@@ -50,7 +50,7 @@ public static class LengthPrefixed
             }
 
             var count = await stream.ReadAsync(message.AsMemory(read), cancellationToken).ConfigureAwait(false);
-            read += count > 0 ? count : throw CutOff();
+            read += count > 0 ? count : throw TruncatedMessage();
         }
 
         return message;
@@ -92,7 +92,7 @@ public static class LengthPrefixed
         {
             if (await stream.ReadAsync(prefix.AsMemory(i, 1), cancellationToken).ConfigureAwait(false) == 0)
             {
-                return i == 0 ? null : throw CutOff();
+                return i == 0 ? null : throw TruncatedMessage();
             }
 
             switch (Varint.TryRead(prefix.AsSpan(0, i + 1), out var length, out _))
@@ -105,5 +105,5 @@ public static class LengthPrefixed
         }
     }
 
-    private static EndOfStreamException CutOff() => new("The stream ended in the middle of a message.");
+    private static EndOfStreamException TruncatedMessage() => new("The stream ended in the middle of a message.");
 }

@@ -23,7 +23,7 @@ public static class Libp2pTelemetry
     private static readonly Meter Meter = new(Name);
 
     // The bucket boundaries from the OpenTelemetry semantic conventions for RPC.
-    private static readonly InstrumentAdvice<double> Seconds = new()
+    private static readonly InstrumentAdvice<double> DurationBuckets = new()
     {
         HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10],
     };
@@ -32,14 +32,14 @@ public static class Libp2pTelemetry
     internal static ActivitySource Activities { get; } = new(Name);
 
     internal static Histogram<double> ClientCalls { get; } =
-        Meter.CreateHistogram("rpc.client.call.duration", "s", "Duration of outbound calls to other peers, from the first byte to the end of the response.", null, Seconds);
+        Meter.CreateHistogram("rpc.client.call.duration", "s", "Duration of outbound calls to other peers, from the first byte to the end of the response.", null, DurationBuckets);
 
-    internal static Histogram<double> ServerCalls { get; } = Meter.CreateHistogram("rpc.server.call.duration", "s", "Duration of inbound calls from other peers.", null, Seconds);
+    internal static Histogram<double> ServerCalls { get; } = Meter.CreateHistogram("rpc.server.call.duration", "s", "Duration of inbound calls from other peers.", null, DurationBuckets);
 
     internal static Histogram<double> Dials { get; } =
-        Meter.CreateHistogram("hyperspace.dial.duration", "s", "Duration of outbound dials, until the connection is secured or fails.", null, Seconds);
+        Meter.CreateHistogram("hyperspace.dial.duration", "s", "Duration of outbound dials, until the connection is secured or fails.", null, DurationBuckets);
 
-    internal static Histogram<double> Lookups { get; } = Meter.CreateHistogram("hyperspace.dht.lookup.duration", "s", "Duration of DHT queries.", null, Seconds);
+    internal static Histogram<double> Lookups { get; } = Meter.CreateHistogram("hyperspace.dht.lookup.duration", "s", "Duration of DHT queries.", null, DurationBuckets);
 
     internal static Counter<long> GossipMessages { get; } =
         Meter.CreateCounter<long>("hyperspace.gossip.messages", "{message}", "New gossip messages received from other peers, by validation result.");
@@ -48,7 +48,7 @@ public static class Libp2pTelemetry
     internal static ObservableCounter<long> Bytes { get; } =
         Meter.CreateObservableCounter(
             "hyperspace.network.io",
-            () => (Measurement<long>[])[Directed(ref _sent, "transmit"), Directed(ref _received, "receive")],
+            () => (Measurement<long>[])[MeasureDirection(ref _sent, "transmit"), MeasureDirection(ref _received, "receive")],
             "By",
             "Bytes sent to and received from other peers, before encryption."
         );
@@ -56,20 +56,20 @@ public static class Libp2pTelemetry
     private static long _sent;
     private static long _received;
 
-    internal static void Sent(int bytes) => Interlocked.Add(ref _sent, bytes);
+    internal static void RecordBytesSent(int bytes) => Interlocked.Add(ref _sent, bytes);
 
-    internal static void Received(int bytes) => Interlocked.Add(ref _received, bytes);
+    internal static void RecordBytesReceived(int bytes) => Interlocked.Add(ref _received, bytes);
 
     /// <summary>Returns a short, low-cardinality name for the cause of a failure.</summary>
-    internal static string ErrorTypeOf(Exception e) =>
+    internal static string GetErrorType(Exception e) =>
         e switch
         {
             SocketException socket => socket.SocketErrorCode.ToString(),
             DialTimeoutException or OperationCanceledException or TimeoutException => "timeout",
-            { InnerException: { } inner } when ErrorTypeOf(inner) is var type and not "_OTHER" => type,
+            { InnerException: { } inner } when GetErrorType(inner) is var type and not "_OTHER" => type,
             _ => "_OTHER",
         };
 
-    private static Measurement<long> Directed(ref long bytes, string direction) =>
+    private static Measurement<long> MeasureDirection(ref long bytes, string direction) =>
         new(Interlocked.Read(ref bytes), new KeyValuePair<string, object?>("network.io.direction", direction));
 }

@@ -20,7 +20,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     private static readonly ulong HashFactor = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1;
 
     // A call parses the same few peer ids repeatedly. The cache has one slot per hash, so untrusted input can only evict an entry.
-    private static readonly PeerId?[] Recent = new PeerId?[64];
+    private static readonly PeerId?[] ParseCache = new PeerId?[64];
 
     private readonly byte[] _bytes;
     private PublicKey? _key;
@@ -36,7 +36,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     public PublicKey PublicKey => _key ??= PublicKey.FromProtobuf(_bytes.AsSpan(2));
 
     /// <summary>The peer's position in the Kademlia key space: the SHA-256 of its multihash.</summary>
-    internal DhtKey DhtPoint => (_point ??= new StrongBox<DhtKey>(DhtKey.Of(_bytes))).Value;
+    internal DhtKey DhtPoint => (_point ??= new StrongBox<DhtKey>(DhtKey.From(_bytes))).Value;
 
     /// <summary>Returns the peer id of <paramref name="key"/>.</summary>
     public static PeerId FromPublicKey(PublicKey key) => new([0x00, EncodedKeyLength, .. key.ToProtobuf()], key);
@@ -50,7 +50,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
             throw new FormatException("Unsupported peer id: expected the identity multihash of an Ed25519 key (38 bytes).");
         }
 
-        PublicKey.ThrowIfNoKey(multihash[2..]);
+        PublicKey.ThrowIfInvalid(multihash[2..]);
         return new PeerId(multihash.ToArray());
     }
 
@@ -59,7 +59,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     public static PeerId Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        ref var recent = ref Recent[(uint)text.GetHashCode(StringComparison.Ordinal) % (uint)Recent.Length];
+        ref var recent = ref ParseCache[(uint)text.GetHashCode(StringComparison.Ordinal) % (uint)ParseCache.Length];
         if (Volatile.Read(ref recent) is { } known && known._text == text)
         {
             return known;

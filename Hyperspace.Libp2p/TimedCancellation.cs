@@ -6,9 +6,9 @@ internal sealed class TimedCancellation : IDisposable
     private readonly CancellationTokenSource _timer;
     private readonly CancellationTokenSource _linked;
 
-    public TimedCancellation(TimeSpan after, TimeProvider time, params CancellationToken[] tokens)
+    public TimedCancellation(TimeSpan timeout, TimeProvider time, params CancellationToken[] tokens)
     {
-        _timer = new CancellationTokenSource(after, time);
+        _timer = new CancellationTokenSource(timeout, time);
         _linked = CancellationTokenSource.CreateLinkedTokenSource([_timer.Token, .. tokens]);
     }
 
@@ -18,7 +18,7 @@ internal sealed class TimedCancellation : IDisposable
     public bool TimedOut => _timer.IsCancellationRequested;
 
     /// <summary>Restarts the timeout from now. Has no effect if the timeout has already elapsed.</summary>
-    public void Restart(TimeSpan after) => _timer.CancelAfter(after);
+    public void Restart(TimeSpan timeout) => _timer.CancelAfter(timeout);
 
     public Task CancelAsync() => _linked.CancelAsync();
 

@@ -18,18 +18,18 @@ public static class TraceContext
     /// The attributes of an activity started by a stranger's call. Such an activity has already passed a separate rate limit and does not count against
     /// <see cref="Rate"/>.
     /// </summary>
-    public static IReadOnlyList<KeyValuePair<string, object?>> OfStranger { get; } = [new("hyperspace.caller", "outside")];
+    public static IReadOnlyList<KeyValuePair<string, object?>> StrangerCallTags { get; } = [new("hyperspace.caller", "outside")];
 
     /// <summary>The rate limiter of this process's sampler, or null if unknown. When null, the sampler is consulted for every activity.</summary>
-    public static TraceRate? Rate { get; set; }
+    public static TraceRateLimiter? Rate { get; set; }
 
     /// <summary>
     /// Returns false if a trace started now would not be recorded. Call this first, because an activity is allocated even if the sampler drops it.
     /// </summary>
-    public static bool MayBegin(ActivitySource source)
+    public static bool CanStartTrace(ActivitySource source)
     {
         ArgumentNullException.ThrowIfNull(source);
-        return source.HasListeners() && Rate is not { HasRoom: false };
+        return source.HasListeners() && Rate is not { HasTokens: false };
     }
 
     /// <summary>

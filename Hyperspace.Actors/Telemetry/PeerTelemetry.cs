@@ -112,7 +112,7 @@ public static class PeerTelemetry
     /// <param name="parent">The <c>traceparent</c> of the parent span, or null to use the current activity.</param>
     internal static Activity? StartTool(string tool, string? parent = null)
     {
-        if (parent is null && !(Activity.Current is null ? TraceContext.MayBegin(Activities) : Activities.HasListeners()))
+        if (parent is null && !(Activity.Current is null ? TraceContext.CanStartTrace(Activities) : Activities.HasListeners()))
         {
             return null;
         }

@@ -81,7 +81,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
                 failure =>
                     failure switch
                     {
-                        UnfitMessageException => new Refusal(
+                        PublishRejectedException => new Refusal(
                             ErrorCodes.BadEnvelope,
                             failure.Message
                                 + " Topics under hyperspace/ are reserved for envelopes signed by the peer's built-in methods. "

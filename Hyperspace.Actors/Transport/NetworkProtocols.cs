@@ -47,7 +47,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         );
         foreach (var (prefix, validator) in validators.Topics)
         {
-            pubSub.Validate(prefix, validator);
+            pubSub.RegisterValidator(prefix, validator);
         }
 
         var kademlia = new KademliaOptions
@@ -60,7 +60,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             new PingService(network, time),
             pubSub,
             new KademliaService(network, kademlia, time, store: new RoutingTableFile(options.DataDirectory), logger: loggers.CreateLogger<KademliaService>()),
-            new RpcService(network, new RpcOptions { BeginTraces = Traced }, time, loggers.CreateLogger<RpcService>()),
+            new RpcService(network, new RpcOptions { RootTraceMethods = Traced }, time, loggers.CreateLogger<RpcService>()),
             new PeerReach(network, options, identity.Keys, time, loggers)
         );
     }

@@ -19,7 +19,7 @@ internal sealed class PeerReach : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
     private readonly AutoNatClient _autoNat;
-    private readonly RelayReservations _reservations;
+    private readonly RelayReservationManager _reservations;
     private MdnsDiscovery? _mdns;
 
     /// <summary>Registers the protocols. No requests are sent before <see cref="Start"/> is called.</summary>
@@ -37,9 +37,9 @@ internal sealed class PeerReach : IAsyncDisposable
             Relay = new RelayService(network, keys, options.RelayService, time, loggers.CreateLogger<RelayService>());
         }
 
-        _reservations = new RelayReservations(network, options.Relays, time, loggers.CreateLogger<RelayReservations>());
+        _reservations = new RelayReservationManager(network, options.Relays, time, loggers.CreateLogger<RelayReservationManager>());
         _autoNat = new AutoNatClient(network, time: time, logger: loggers.CreateLogger<AutoNatClient>());
-        _autoNat.Changed += verdict => _reservations.Want(verdict != Reachability.Public);
+        _autoNat.Changed += verdict => _reservations.SetEnabled(verdict != Reachability.Public);
     }
 
     /// <summary>The AutoNAT client, which reports whether other peers can dial this peer.</summary>
@@ -57,7 +57,7 @@ internal sealed class PeerReach : IAsyncDisposable
             _mdns = MdnsDiscovery.Start(_network, time: _time, logger: _loggers.CreateLogger<MdnsDiscovery>());
         }
 
-        _reservations.Want(true);
+        _reservations.SetEnabled(true);
         _autoNat.Start();
     }
 

@@ -41,7 +41,7 @@ public static class TransportExtensions
                     KeyPair = s.GetRequiredService<PeerIdentity>().Keys,
                     ListenAddresses = s.GetRequiredService<PeerOptions>().Listen,
                     AgentVersion = s.GetRequiredService<PeerOptions>().AgentVersion,
-                    PromptProtocols = new HashSet<string> { RpcService.ProtocolId },
+                    OptimisticProtocols = new HashSet<string> { RpcService.ProtocolId },
                     TimeProvider = s.GetRequiredService<TimeProvider>(),
                     LoggerFactory = s.GetRequiredService<ILoggerFactory>(),
                 },

@@ -40,7 +40,7 @@ internal static class CapabilityFigures
         await using var gossip = new GossipSubService(network, keys);
         await network.StartAsync(cancellationToken);
         await network.DialAsync(Multiaddr.Parse(receiver.Listen), cancellationToken);
-        await WaitUntilAsync(() => gossip.SubscribersOf(Topics.Capabilities).Count > 0, cancellationToken);
+        await WaitUntilAsync(() => gossip.GetSubscribers(Topics.Capabilities).Count > 0, cancellationToken);
 
         var authors = Enumerable.Range(0, Warmup + Records).Select(_ => CreateAuthor()).ToList();
         try

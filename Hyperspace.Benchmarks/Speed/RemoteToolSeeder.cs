@@ -23,7 +23,7 @@ internal static class RemoteToolSeeder
     public static async Task SeedAsync(ChildPeer peer, int count, CancellationToken cancellationToken)
     {
         await using var neighbours = await GossipingPeers.ConnectAsync(peer.Listen, 1, cancellationToken);
-        await CapabilityFigures.WaitUntilAsync(() => neighbours[0].SubscribersOf(Topics.Capabilities).Count > 0, cancellationToken);
+        await CapabilityFigures.WaitUntilAsync(() => neighbours[0].GetSubscribers(Topics.Capabilities).Count > 0, cancellationToken);
         var tools = ScaleLoad.CreateCapabilities(count).SelectMany(offered => offered.Capabilities).Select(ToToolDefinition).ToList();
         await CapabilityFigures.PublishAsync(neighbours[0], tools.Chunk(ToolsPerRecord).Select(CreateRecord), cancellationToken, BatchSize);
         await CapabilityFigures.WaitUntilIdleAsync(peer, cancellationToken);

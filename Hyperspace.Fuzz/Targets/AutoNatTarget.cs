@@ -39,13 +39,13 @@ internal static class AutoNatTarget
         while (stream.Remaining > 0)
         {
             var message = AutoNatMessages.ReadAsync(stream, default).GetCompletedResult();
-            var dialled = AutoNatMessages.DialBackAddresses(message.Dial?.Peer?.Addrs ?? [], Observed, Options);
+            var dialled = AutoNatMessages.SelectDialBackAddresses(message.Dial?.Peer?.Addrs ?? [], Observed, Options);
             Invariant.Assert(
                 dialled.Count <= Options.MaxDials && dialled.Distinct().Count() == dialled.Count,
                 "The dial-back addresses exceed the limit or contain a duplicate."
             );
             Invariant.Assert(dialled.All(a => a.Components[0].Value == Observed.ToString() && a.PeerId is null), "A third party would be dialed.");
-            _ = message.DialResponse is { HasAddr: true } response ? AutoNatMessages.Read(response.Addr) : null;
+            _ = message.DialResponse is { HasAddr: true } response ? AutoNatMessages.ParseAddress(response.Addr) : null;
             Invariant.Assert(Message.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(message)).Equals(message), "A message changed in a serialization round trip.");
         }
     }
@@ -58,11 +58,11 @@ internal static class AutoNatTarget
             Multiaddr.Parse("/ip4/10.0.0.2/tcp/4001"),
             Multiaddr.Parse($"/ip4/10.0.0.1/tcp/1/p2p/{Requester}"),
         ];
-        yield return AutoNatMessages.Question(Requester, addresses).ToLengthPrefixed();
+        yield return AutoNatMessages.CreateRequest(Requester, addresses).ToLengthPrefixed();
         yield return
         [
-            .. AutoNatMessages.Answer(DialBackStatus.Ok, "yes", addresses[0]).ToLengthPrefixed(),
-            .. AutoNatMessages.Answer(DialBackStatus.DialError).ToLengthPrefixed(),
+            .. AutoNatMessages.CreateResponse(DialBackStatus.Ok, "yes", addresses[0]).ToLengthPrefixed(),
+            .. AutoNatMessages.CreateResponse(DialBackStatus.DialError).ToLengthPrefixed(),
         ];
     }
 }

@@ -134,7 +134,7 @@ internal static class GossipSubTarget
 
     private static IEnumerable<byte[]> Seeds()
     {
-        var author = Author.Of(Keys);
+        var author = Author.From(Keys);
         var message = SignedMessage.Sign(Keys, author, "topic", "data"u8, 7);
         var empty = SignedMessage.Sign(Keys, author, "t", [], ulong.MaxValue);
         var control = new GossipRpc

@@ -114,7 +114,7 @@ internal static class KademliaTarget
         }
 
         var reply = KademliaMessages.GetValue(record);
-        reply.Record = KademliaMessages.RecordOf(record, "value"u8, Now);
+        reply.Record = KademliaMessages.CreateRecord(record, "value"u8, Now);
         reply.CloserPeers.AddRange(Known.Select(p => KademliaMessages.ToWire(new PeerAddresses(p, [Address, Address.WithPeer(p)]))));
         reply.ProviderPeers.Add(KademliaMessages.ToWire(new PeerAddresses(Sender, [])));
         yield return [1, .. reply.ToByteArray()];

@@ -51,7 +51,7 @@ internal static class MulticastDnsTarget
             found.All(f => f.Peer != Local && f.Addresses.Count is > 0 and <= 16 && f.Addresses.All(a => a.PeerId is null)),
             "A discovered peer is the local peer or has an invalid address list."
         );
-        if (responder.AnswerDue is { } due && responder.Answer(Addresses, due) is { } response)
+        if (responder.ResponseDueAt is { } due && responder.CreateResponse(Addresses, due) is { } response)
         {
             Invariant.Assert(DnsReader.Read(response).IsResponse, "The reply to a query is not marked as a response.");
         }
@@ -60,9 +60,9 @@ internal static class MulticastDnsTarget
     private static IEnumerable<byte[]> Seeds()
     {
         var other = new MdnsResponder(Other, Service, "other");
-        yield return other.Query();
-        _ = other.Receive(new MdnsResponder(Local, Service, "instance").Query(), Source);
-        yield return other.Answer(Addresses, DateTimeOffset.UnixEpoch)!;
+        yield return other.CreateQuery();
+        _ = other.Receive(new MdnsResponder(Local, Service, "instance").CreateQuery(), Source);
+        yield return other.CreateResponse(Addresses, DateTimeOffset.UnixEpoch)!;
 
         // // The same response with compressed names.
         yield return

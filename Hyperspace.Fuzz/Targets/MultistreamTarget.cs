@@ -49,7 +49,7 @@ internal static class MultistreamTarget
         var consumed = 0;
         while (consumed < bytes.Length)
         {
-            var count = Math.Min(Math.Min(chunkSize, token.Wanted), bytes.Length - consumed);
+            var count = Math.Min(Math.Min(chunkSize, token.BytesNeeded), bytes.Length - consumed);
             var text = token.Push(bytes.Slice(consumed, count));
             consumed += count;
             if (text is not null)
@@ -65,8 +65,8 @@ internal static class MultistreamTarget
         long sent = negotiation.Start().Length;
         for (var at = 0; at < bytes.Length; )
         {
-            Invariant.Assert(negotiation.Wanted is > 0 and <= SwitchLimits.MultistreamBytes, "The negotiation requested zero bytes or more than the maximum token size.");
-            var count = Math.Min(Math.Min(chunkSize, negotiation.Wanted), bytes.Length - at);
+            Invariant.Assert(negotiation.BytesNeeded is > 0 and <= SwitchLimits.MaxMultistreamTokenBytes, "The negotiation requested zero bytes or more than the maximum token size.");
+            var count = Math.Min(Math.Min(chunkSize, negotiation.BytesNeeded), bytes.Length - at);
             var step = negotiation.Receive(bytes.Slice(at, count));
             at += count;
             sent += step.Send.Length;

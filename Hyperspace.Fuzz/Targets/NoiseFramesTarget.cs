@@ -41,7 +41,7 @@ internal static class NoiseFramesTarget
         var chunkSize = (reader.ReadByte() + 1) * 64;
         var sent = new MemoryStream();
         var bytes = (mode & 1) == 0 ? reader.Rest.ToArray() : EncryptFrames(ref reader, sent);
-        var clear = new ClearChannel(new ByteStream(bytes, chunkSize));
+        var clear = new PlaintextChannel(new ByteStream(bytes, chunkSize));
         using var channel = new SecureChannel(clear, new NoiseSession(Remote, new CipherState(Key), new CipherState(Key), null));
         var received = 0;
         var buffer = new byte[700];

@@ -38,7 +38,7 @@ internal static class RpcTarget
         {
             var request = RpcFrames.ParseRequest(reader.Rest.ToArray(), Options);
             Invariant.Assert(request.Method.Length > 0 && request.Method.Length <= Options.MaxMethodLength, "A method name is empty or too long.");
-            var deadline = RpcFrames.DeadlineOf(request, Options);
+            var deadline = RpcFrames.GetTimeout(request, Options);
             Invariant.Assert(deadline > TimeSpan.Zero && deadline <= Options.MaxDeadline, "A deadline is out of range.");
             Invariant.Assert(Request.Parser.ParseFrom(request.ToByteArray()).Equals(request), "A request changed in a serialization round trip.");
             return;
@@ -60,10 +60,10 @@ internal static class RpcTarget
         yield return
         [
             0,
-            .. RpcFrames.Request("tools.invoke", payload, TimeSpan.FromSeconds(5), "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01").AsSpan(1),
+            .. RpcFrames.EncodeRequest("tools.invoke", payload, TimeSpan.FromSeconds(5), "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01").AsSpan(1),
         ];
-        yield return [1, .. RpcFrames.Payload(payload).AsSpan(1)];
-        yield return [1, .. RpcFrames.Error(RpcStatus.PermissionDenied, "no").AsSpan(1)];
-        yield return [1, .. RpcFrames.End().AsSpan(1)];
+        yield return [1, .. RpcFrames.EncodePayload(payload).AsSpan(1)];
+        yield return [1, .. RpcFrames.EncodeError(RpcStatus.PermissionDenied, "no").AsSpan(1)];
+        yield return [1, .. RpcFrames.EncodeEnd().AsSpan(1)];
     }
 }

@@ -60,7 +60,7 @@ internal static class WebSocketTarget
         switch (mode)
         {
             case 0:
-                var (status, fields) = WebSocketUpgrade.Answer(reader.Rest);
+                var (status, fields) = WebSocketUpgrade.CreateResponse(reader.Rest);
                 Invariant.Assert(
                     status.Length > 4 && (fields.EndsWith("\r\n", StringComparison.Ordinal) && !fields.Contains("\r\n\r\n", StringComparison.Ordinal)),
                     "The HTTP response head is malformed."
@@ -72,7 +72,7 @@ internal static class WebSocketTarget
                 break;
             case 1:
                 Invariant.Assert(
-                    WebSocketUpgrade.Refusal(reader.Rest, Key) is not null || reader.Rest.IndexOf(Encoding.ASCII.GetBytes(WebSocketUpgrade.AcceptOf(Key))) >= 0,
+                    WebSocketUpgrade.Refusal(reader.Rest, Key) is not null || reader.Rest.IndexOf(Encoding.ASCII.GetBytes(WebSocketUpgrade.ComputeAcceptKey(Key))) >= 0,
                     "An upgrade was accepted without a valid Sec-WebSocket-Accept value."
                 );
                 break;
@@ -116,7 +116,7 @@ internal static class WebSocketTarget
             0,
             .. Encoding.ASCII.GetBytes(
                 "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: "
-                    + $"{WebSocketUpgrade.AcceptOf(Key)}\r\n\r\n"
+                    + $"{WebSocketUpgrade.ComputeAcceptKey(Key)}\r\n\r\n"
             ),
         ];
 

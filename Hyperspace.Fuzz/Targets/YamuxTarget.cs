@@ -67,7 +67,7 @@ internal static class YamuxTarget
                 case 6 when host.Pick(reader.ReadByte()) is { WriteClosed: false } stream:
                     var window = stream.SendWindow;
                     var written = session.Write(stream, Zeros.AsSpan(0, reader.ReadUInt16()));
-                    Invariant.Assert((uint)written <= window && written <= Options.MaxFrame, "A write exceeded the remote window or the maximum frame size.");
+                    Invariant.Assert((uint)written <= window && written <= Options.MaxFrameSize, "A write exceeded the remote window or the maximum frame size.");
                     break;
                 case 7 when host.Pick(reader.ReadByte()) is { } stream:
                     session.Consumed(stream, host.Take(stream, reader.ReadUInt16() * 16u), now);
@@ -161,7 +161,7 @@ internal static class YamuxTarget
         public void Check(YamuxSession session)
         {
             Invariant.Assert(session.Streams.Count(s => s.Inbound) <= Options.MaxInboundStreams, "The number of inbound streams exceeds the limit.");
-            Invariant.Assert(session.Streams.All(s => !s.Gone), "The session retains a removed stream.");
+            Invariant.Assert(session.Streams.All(s => !s.IsRemoved), "The session retains a removed stream.");
             Invariant.Assert(
                 session.Streams.Sum(s => (long)s.TargetWindow - YamuxOptions.InitialWindow) <= Options.WindowBudget,
                 "The receive windows exceed the window budget."
@@ -193,7 +193,7 @@ internal static class YamuxTarget
 
         public void StreamReset(YamuxStream stream)
         {
-            Invariant.Assert(_streams.Contains(stream) && stream.Gone, "A reset stream is unknown or was not removed.");
+            Invariant.Assert(_streams.Contains(stream) && stream.IsRemoved, "A reset stream is unknown or was not removed.");
             _finished.Add(stream);
         }
 

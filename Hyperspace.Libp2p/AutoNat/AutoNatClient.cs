@@ -25,9 +25,9 @@ public sealed class AutoNatClient : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly Random _random;
     private readonly CancellationTokenSource _stop = new();
-    private readonly Dictionary<PeerId, DateTimeOffset> _asked = [];
+    private readonly Dictionary<PeerId, DateTimeOffset> _lastRequestAt = [];
     private readonly LinkedList<IPAddress> _observed = new();
-    private readonly HashSet<Multiaddr> _reached = [];
+    private readonly HashSet<Multiaddr> _confirmedAddresses = [];
     private ReachabilityState _state;
     private Task _running = Task.CompletedTask;
 
@@ -51,8 +51,8 @@ public sealed class AutoNatClient : IAsyncDisposable
         _time = time ?? TimeProvider.System;
         _random = random ?? Random.Shared;
         _logger = logger ?? NullLogger<AutoNatClient>.Instance;
-        _state = new ReachabilityState(_options.Needed, _options.AnswerAge);
-        peers.ConnectionIdentified += Noticed;
+        _state = new ReachabilityState(_options.RequiredVotes, _options.MaxVoteAge);
+        peers.ConnectionIdentified += OnConnectionIdentified;
     }
 
     /// <summary>Raised when the reachability changes. Handlers run on a background thread, one call at a time.</summary>
@@ -75,19 +75,19 @@ public sealed class AutoNatClient : IAsyncDisposable
 
     /// <summary>Requests a dial-back from one peer. Only Ok and DialError responses count toward the reachability.</summary>
     /// <exception cref="IOException">The peer is unreachable, does not support AutoNAT, or violated the protocol.</exception>
-    public async Task<DialBackStatus> AskAsync(PeerId peer, CancellationToken cancellationToken = default)
+    public async Task<DialBackStatus> RequestDialBackAsync(PeerId peer, CancellationToken cancellationToken = default)
     {
         IReadOnlyList<Multiaddr> candidates;
         lock (_gate)
         {
-            candidates = AutoNatMessages.Candidates(_switch.ListenAddresses, _observed, _options.PrivateNetwork);
+            candidates = AutoNatMessages.GetCandidateAddresses(_switch.ListenAddresses, _observed, _options.PrivateNetwork);
         }
 
-        using var late = new TimedCancellation(_options.RequestTimeout, _time, cancellationToken);
-        await using var stream = await _switch.OpenStreamAsync(peer, Protocols, late.Token).ConfigureAwait(false);
-        await stream.WriteAsync(AutoNatMessages.Question(_switch.LocalPeer, candidates).ToLengthPrefixed(), late.Token).ConfigureAwait(false);
-        var answer = await AutoNatMessages.ReadAsync(stream, late.Token).ConfigureAwait(false);
-        if (answer is not { Type: Message.Types.MessageType.DialResponse, DialResponse: { HasStatus: true } response })
+        using var timeout = new TimedCancellation(_options.RequestTimeout, _time, cancellationToken);
+        await using var stream = await _switch.OpenStreamAsync(peer, Protocols, timeout.Token).ConfigureAwait(false);
+        await stream.WriteAsync(AutoNatMessages.CreateRequest(_switch.LocalPeer, candidates).ToLengthPrefixed(), timeout.Token).ConfigureAwait(false);
+        var reply = await AutoNatMessages.ReadAsync(stream, timeout.Token).ConfigureAwait(false);
+        if (reply is not { Type: Message.Types.MessageType.DialResponse, DialResponse: { HasStatus: true } response })
         {
             throw new AutoNatException($"Invalid AutoNAT response from {peer}: expected a DialResponse.");
         }
@@ -96,8 +96,8 @@ public sealed class AutoNatClient : IAsyncDisposable
         _logger.LogDebug("AutoNAT dial-back response from {Peer}: {Status} {Text}", peer, status, response.StatusText);
         if (status is DialBackStatus.Ok or DialBackStatus.DialError)
         {
-            var address = response.HasAddr ? AutoNatMessages.Read(response.Addr)?.WithoutPeer() : null;
-            Count(peer, status == DialBackStatus.Ok, candidates.FirstOrDefault(c => c.Equals(address)));
+            var address = response.HasAddr ? AutoNatMessages.ParseAddress(response.Addr)?.WithoutPeer() : null;
+            RecordResult(peer, status == DialBackStatus.Ok, candidates.FirstOrDefault(c => c.Equals(address)));
         }
 
         return status;
@@ -106,14 +106,14 @@ public sealed class AutoNatClient : IAsyncDisposable
     /// <summary>Stops sending dial-back requests.</summary>
     public async ValueTask DisposeAsync()
     {
-        _switch.ConnectionIdentified -= Noticed;
+        _switch.ConnectionIdentified -= OnConnectionIdentified;
         await _stop.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
     }
 
-    private void Count(PeerId peer, bool reached, Multiaddr? address)
+    private void RecordResult(PeerId peer, bool reached, Multiaddr? address)
     {
-        if ((_options.PrivateNetwork ? peer.ToString() : NetworkOf(peer)) is not { } voter)
+        if ((_options.PrivateNetwork ? peer.ToString() : GetNetworkPrefix(peer)) is not { } voter)
         {
             return;
         }
@@ -126,19 +126,19 @@ public sealed class AutoNatClient : IAsyncDisposable
             before = _state.Verdict;
             _state = _state.Observe(voter, reached, _time.GetUtcNow());
             after = _state.Verdict;
-            if (reached && address is not null && _reached.Count < AutoNatLimits.MaxAddresses)
+            if (reached && address is not null && _confirmedAddresses.Count < AutoNatLimits.MaxAddresses)
             {
-                _reached.Add(address);
+                _confirmedAddresses.Add(address);
             }
             else if (after == Reachability.Private)
             {
-                _reached.Clear();
+                _confirmedAddresses.Clear();
             }
 
-            announce = after == Reachability.Public ? [.. _reached] : [];
+            announce = after == Reachability.Public ? [.. _confirmedAddresses] : [];
         }
 
-        _switch.AnnounceReached(announce);
+        _switch.AnnounceConfirmedAddresses(announce);
         if (before != after)
         {
             _logger.LogInformation("Reachability changed: other peers {Can} dial this peer", after == Reachability.Public ? "can" : "cannot");
@@ -152,11 +152,11 @@ public sealed class AutoNatClient : IAsyncDisposable
         {
             while (true)
             {
-                var pause = State.Verdict == Reachability.Unknown ? _options.EagerInterval : _options.Interval;
-                await Task.Delay(pause, _time, _stop.Token).ConfigureAwait(false);
-                if (Next() is { } peer)
+                var delay = State.Verdict == Reachability.Unknown ? _options.RetryInterval : _options.RefreshInterval;
+                await Task.Delay(delay, _time, _stop.Token).ConfigureAwait(false);
+                if (SelectServer() is { } peer)
                 {
-                    await TryAskAsync(peer).ConfigureAwait(false);
+                    await TryRequestDialBackAsync(peer).ConfigureAwait(false);
                 }
             }
         }
@@ -166,11 +166,11 @@ public sealed class AutoNatClient : IAsyncDisposable
         }
     }
 
-    private async Task TryAskAsync(PeerId peer)
+    private async Task TryRequestDialBackAsync(PeerId peer)
     {
         try
         {
-            await AskAsync(peer, _stop.Token).ConfigureAwait(false);
+            await RequestDialBackAsync(peer, _stop.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException || (e is OperationCanceledException && !_stop.IsCancellationRequested))
         {
@@ -181,43 +181,43 @@ public sealed class AutoNatClient : IAsyncDisposable
     /// <summary>
     /// Selects a random connected AutoNAT server that was not queried recently. Returns null if there is none, or if this peer has no candidate address.
     /// </summary>
-    private PeerId? Next()
+    private PeerId? SelectServer()
     {
         var now = _time.GetUtcNow();
         lock (_gate)
         {
-            if (AutoNatMessages.Candidates(_switch.ListenAddresses, _observed, _options.PrivateNetwork).Count == 0)
+            if (AutoNatMessages.GetCandidateAddresses(_switch.ListenAddresses, _observed, _options.PrivateNetwork).Count == 0)
             {
                 return null;
             }
 
-            foreach (var (peer, at) in _asked)
+            foreach (var (peer, at) in _lastRequestAt)
             {
-                if (now - at >= _options.Interval)
+                if (now - at >= _options.RefreshInterval)
                 {
-                    _asked.Remove(peer);
+                    _lastRequestAt.Remove(peer);
                 }
             }
 
-            PeerId[] able =
+            PeerId[] servers =
             [
-                .. _switch.ConnectedPeers.Where(p => !_asked.ContainsKey(p) && _switch.Find(p)?.Protocols.Contains(AutoNatMessages.Protocol) == true),
+                .. _switch.ConnectedPeers.Where(p => !_lastRequestAt.ContainsKey(p) && _switch.Find(p)?.Protocols.Contains(AutoNatMessages.Protocol) == true),
             ];
-            if (able.Length == 0)
+            if (servers.Length == 0)
             {
                 return null;
             }
 
-            var next = able[_random.Next(able.Length)];
-            _asked[next] = now;
+            var next = servers[_random.Next(servers.Length)];
+            _lastRequestAt[next] = now;
             return next;
         }
     }
 
-    private void Noticed(PeerConnection connection, IdentifyMessage message)
+    private void OnConnectionIdentified(PeerConnection connection, IdentifyMessage message)
     {
         // Over a relayed connection, the observed address is the relay's address.
-        if (connection.RemoteAddress.IsRelayed || message.ObservedAddress is not { } observed || IpGroup.IpOf(observed) is not { } ip)
+        if (connection.RemoteAddress.IsRelayed || message.ObservedAddress is not { } observed || IpGroup.GetIpAddress(observed) is not { } ip)
         {
             return;
         }
@@ -234,8 +234,8 @@ public sealed class AutoNatClient : IAsyncDisposable
     }
 
     /// <summary>Returns the peer's network prefix (IPv4 /16 or IPv6 /32), which is coarse enough that one operator cannot cast many votes.</summary>
-    private string? NetworkOf(PeerId peer) =>
-        _switch.RemoteAddressOf(peer) is { } address && IpGroup.IpOf(address) is { } ip
+    private string? GetNetworkPrefix(PeerId peer) =>
+        _switch.GetRemoteAddress(peer) is { } address && IpGroup.GetIpAddress(address) is { } ip
             ? Convert.ToHexString(ip.GetAddressBytes().AsSpan(0, ip.AddressFamily == AddressFamily.InterNetwork ? 2 : 4))
             : null;
 }

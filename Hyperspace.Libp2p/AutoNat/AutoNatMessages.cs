@@ -12,7 +12,7 @@ internal static class AutoNatMessages
     /// <summary>The protocol id.</summary>
     public const string Protocol = "/libp2p/autonat/1.0.0";
 
-    public static Message Question(PeerId local, IEnumerable<Multiaddr> addresses)
+    public static Message CreateRequest(PeerId local, IEnumerable<Multiaddr> addresses)
     {
         var peer = new Message.Types.PeerInfo { Id = ByteString.CopyFrom(local.Bytes.Span) };
         peer.Addrs.AddRange(addresses.Take(AutoNatLimits.MaxAddresses).Select(a => ByteString.CopyFrom(a.Bytes.Span)));
@@ -23,7 +23,7 @@ internal static class AutoNatMessages
         };
     }
 
-    public static Message Answer(DialBackStatus status, string text = "", Multiaddr? address = null)
+    public static Message CreateResponse(DialBackStatus status, string text = "", Multiaddr? address = null)
     {
         var response = new Message.Types.DialResponse { Status = (uint)status };
         if (text.Length > 0)
@@ -60,19 +60,19 @@ internal static class AutoNatMessages
     /// Returns the addresses that the server dials back. Only addresses at the requester's observed IP address qualify, so that a requester cannot make the
     /// server dial a third party (libp2p/specs autonat). Relay addresses are excluded.
     /// </summary>
-    /// <param name="asked">The addresses in the request.</param>
+    /// <param name="requested">The addresses in the request.</param>
     /// <param name="observed">The requester's IP address as observed by the server.</param>
     /// <param name="options">The AutoNAT options.</param>
-    public static IReadOnlyList<Multiaddr> DialBackAddresses(IEnumerable<ByteString> asked, IPAddress observed, AutoNatOptions options) =>
-        !options.PrivateNetwork && !PublicAddress.Is(observed)
+    public static IReadOnlyList<Multiaddr> SelectDialBackAddresses(IEnumerable<ByteString> requested, IPAddress observed, AutoNatOptions options) =>
+        !options.PrivateNetwork && !PublicAddress.IsPublic(observed)
             ? []
             :
             [
-                .. asked
+                .. requested
                     .Take(AutoNatLimits.MaxAddresses)
-                    .Select(Read)
+                    .Select(ParseAddress)
                     .OfType<Multiaddr>()
-                    .Where(a => IpGroup.IpOf(a)?.Equals(observed) == true && !a.IsRelayed)
+                    .Where(a => IpGroup.GetIpAddress(a)?.Equals(observed) == true && !a.IsRelayed)
                     .Select(a => a.WithoutPeer())
                     .Distinct()
                     .Take(options.MaxDials),
@@ -82,21 +82,21 @@ internal static class AutoNatMessages
     /// Returns the addresses at which this peer may be reachable: its listen addresses, and its listen ports on each observed IP address. A router that
     /// forwards a port usually keeps the port number.
     /// </summary>
-    public static IReadOnlyList<Multiaddr> Candidates(IReadOnlyList<Multiaddr> listening, IEnumerable<IPAddress> observed, bool privateNetwork)
+    public static IReadOnlyList<Multiaddr> GetCandidateAddresses(IReadOnlyList<Multiaddr> listening, IEnumerable<IPAddress> observed, bool privateNetwork)
     {
-        Multiaddr[] direct = [.. listening.Where(a => IpGroup.IpOf(a) is not null && !a.IsRelayed)];
+        Multiaddr[] direct = [.. listening.Where(a => IpGroup.GetIpAddress(a) is not null && !a.IsRelayed)];
         return
         [
             .. observed
-                .SelectMany(ip => direct.Select(a => At(a, ip)).OfType<Multiaddr>())
+                .SelectMany(ip => direct.Select(a => WithIp(a, ip)).OfType<Multiaddr>())
                 .Concat(direct)
-                .Where(a => privateNetwork || PublicAddress.Is(IpGroup.IpOf(a)!))
+                .Where(a => privateNetwork || PublicAddress.IsPublic(IpGroup.GetIpAddress(a)!))
                 .Distinct()
                 .Take(AutoNatLimits.MaxAddresses),
         ];
     }
 
-    private static Multiaddr? At(Multiaddr listening, IPAddress ip) =>
+    private static Multiaddr? WithIp(Multiaddr listening, IPAddress ip) =>
         listening.Components[0].Protocol == (ip.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork ? "ip4" : "ip6")
             ? Multiaddr.Parse(
                 string.Concat(
@@ -108,7 +108,7 @@ internal static class AutoNatMessages
             )
             : null;
 
-    public static Multiaddr? Read(ByteString bytes)
+    public static Multiaddr? ParseAddress(ByteString bytes)
     {
         try
         {

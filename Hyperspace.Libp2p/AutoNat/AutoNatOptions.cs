@@ -4,16 +4,16 @@ namespace Hyperspace.Libp2p.AutoNat;
 public sealed record AutoNatOptions
 {
     /// <summary>The number of responses that must agree to determine the reachability. The specification requires more than three.</summary>
-    public int Needed { get; init; } = 4;
+    public int RequiredVotes { get; init; } = 4;
 
     /// <summary>The time for which a response counts toward the reachability.</summary>
-    public TimeSpan AnswerAge { get; init; } = TimeSpan.FromHours(2);
+    public TimeSpan MaxVoteAge { get; init; } = TimeSpan.FromHours(2);
 
     /// <summary>The interval between requests while the reachability is unknown.</summary>
-    public TimeSpan EagerInterval { get; init; } = TimeSpan.FromSeconds(15);
+    public TimeSpan RetryInterval { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>The interval between requests once the reachability is known.</summary>
-    public TimeSpan Interval { get; init; } = TimeSpan.FromMinutes(15);
+    public TimeSpan RefreshInterval { get; init; } = TimeSpan.FromMinutes(15);
 
     /// <inheritdoc cref="AutoNatLimits.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; init; } = AutoNatLimits.RequestTimeout;

@@ -20,8 +20,8 @@ public sealed class AutoNatServer
     private readonly AutoNatOptions _options;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly RequestRates<IPAddress> _perIp;
-    private readonly RequestRates<int> _inAll;
+    private readonly KeyedRateLimiter<IPAddress> _perIpLimiter;
+    private readonly KeyedRateLimiter<int> _globalLimiter;
 
     /// <summary>Creates the server and registers its protocol handler on <paramref name="peers"/>.</summary>
     public AutoNatServer(Libp2pSwitch peers, AutoNatOptions? options = null, TimeProvider? time = null, ILogger<AutoNatServer>? logger = null)
@@ -31,81 +31,81 @@ public sealed class AutoNatServer
         _options = options ?? new AutoNatOptions();
         _time = time ?? TimeProvider.System;
         _logger = logger ?? NullLogger<AutoNatServer>.Instance;
-        _perIp = new RequestRates<IPAddress>(_options.RequestsPerMinutePerIp, MaxRateKeys);
-        _inAll = new RequestRates<int>(_options.RequestsPerMinute, 1);
+        _perIpLimiter = new KeyedRateLimiter<IPAddress>(_options.RequestsPerMinutePerIp, MaxRateKeys);
+        _globalLimiter = new KeyedRateLimiter<int>(_options.RequestsPerMinute, 1);
         peers.Handle(AutoNatMessages.Protocol, ServeAsync, AutoNatLimits.MaxInboundStreams, runOnLimited: false);
     }
 
     /// <summary>Raised for each response to a dial-back request. Handlers run on a background thread.</summary>
-    public event Action<PeerId, DialBackStatus>? Answered;
+    public event Action<PeerId, DialBackStatus>? Responded;
 
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
-        using var late = new TimedCancellation(_options.RequestTimeout, _time, cancellationToken);
-        Message answer;
+        using var timeout = new TimedCancellation(_options.RequestTimeout, _time, cancellationToken);
+        Message response;
         try
         {
-            answer = await AnswerAsync((PeerStream)stream, await AutoNatMessages.ReadAsync(stream, late.Token).ConfigureAwait(false), late.Token)
+            response = await HandleRequestAsync((PeerStream)stream, await AutoNatMessages.ReadAsync(stream, timeout.Token).ConfigureAwait(false), timeout.Token)
                 .ConfigureAwait(false);
         }
         catch (AutoNatException e)
         {
-            answer = AutoNatMessages.Answer(DialBackStatus.BadRequest, e.Message);
+            response = AutoNatMessages.CreateResponse(DialBackStatus.BadRequest, e.Message);
         }
 
-        Answered?.Invoke(stream.RemotePeer, (DialBackStatus)answer.DialResponse.Status);
-        await stream.WriteAsync(answer.ToLengthPrefixed(), late.Token).ConfigureAwait(false);
+        Responded?.Invoke(stream.RemotePeer, (DialBackStatus)response.DialResponse.Status);
+        await stream.WriteAsync(response.ToLengthPrefixed(), timeout.Token).ConfigureAwait(false);
     }
 
-    private async Task<Message> AnswerAsync(PeerStream stream, Message request, CancellationToken cancellationToken)
+    private async Task<Message> HandleRequestAsync(PeerStream stream, Message request, CancellationToken cancellationToken)
     {
         var peer = stream.RemotePeer;
-        if (request is not { Type: Message.Types.MessageType.Dial, Dial.Peer: { HasId: true } asked } || !asked.Id.Span.SequenceEqual(peer.Bytes.Span))
+        if (request is not { Type: Message.Types.MessageType.Dial, Dial.Peer: { HasId: true } peerInfo } || !peerInfo.Id.Span.SequenceEqual(peer.Bytes.Span))
         {
-            return AutoNatMessages.Answer(DialBackStatus.BadRequest, "expected a Dial message with the sender's peer id");
+            return AutoNatMessages.CreateResponse(DialBackStatus.BadRequest, "expected a Dial message with the sender's peer id");
         }
 
         var observed = stream.Connection.RemoteAddress;
-        if (observed.IsRelayed || IpGroup.IpOf(observed) is not { } ip)
+        if (observed.IsRelayed || IpGroup.GetIpAddress(observed) is not { } ip)
         {
-            return AutoNatMessages.Answer(DialBackStatus.DialRefused, "dial-back is not available over a relayed connection");
+            return AutoNatMessages.CreateResponse(DialBackStatus.DialRefused, "dial-back is not available over a relayed connection");
         }
 
-        var addresses = AutoNatMessages.DialBackAddresses(asked.Addrs, ip, _options);
+        var addresses = AutoNatMessages.SelectDialBackAddresses(peerInfo.Addrs, ip, _options);
         if (addresses.Count == 0)
         {
-            return AutoNatMessages.Answer(DialBackStatus.DialRefused, "no dialable addresses");
+            return AutoNatMessages.CreateResponse(DialBackStatus.DialRefused, "no dialable addresses");
         }
 
         lock (_gate)
         {
             var now = _time.GetUtcNow();
-            if (!_perIp.TryTake(IpGroup.Of(observed)!, now) || !_inAll.TryTake(0, now))
+            if (!_perIpLimiter.TryTake(IpGroup.From(observed)!, now) || !_globalLimiter.TryTake(0, now))
             {
-                return AutoNatMessages.Answer(DialBackStatus.DialRefused, "too many requests");
+                return AutoNatMessages.CreateResponse(DialBackStatus.DialRefused, "too many requests");
             }
         }
 
         foreach (var address in addresses)
         {
-            if (await ReachesAsync(address, peer, cancellationToken).ConfigureAwait(false))
+            if (await TryDialBackAsync(address, peer, cancellationToken).ConfigureAwait(false))
             {
-                return AutoNatMessages.Answer(DialBackStatus.Ok, address: address);
+                return AutoNatMessages.CreateResponse(DialBackStatus.Ok, address: address);
             }
         }
 
-        return AutoNatMessages.Answer(DialBackStatus.DialError, "dial failed for all addresses");
+        return AutoNatMessages.CreateResponse(DialBackStatus.DialError, "dial failed for all addresses");
     }
 
-    private async Task<bool> ReachesAsync(Multiaddr address, PeerId peer, CancellationToken cancellationToken)
+    private async Task<bool> TryDialBackAsync(Multiaddr address, PeerId peer, CancellationToken cancellationToken)
     {
-        using var late = new TimedCancellation(_options.DialTimeout, _time, cancellationToken);
+        using var timeout = new TimedCancellation(_options.DialTimeout, _time, cancellationToken);
         try
         {
-            await _switch.ProbeAsync(address, peer, late.Token).ConfigureAwait(false);
+            await _switch.ProbeAsync(address, peer, timeout.Token).ConfigureAwait(false);
             return true;
         }
-        catch (Exception e) when (e is IOException || (e is OperationCanceledException && late.TimedOut))
+        catch (Exception e) when (e is IOException || (e is OperationCanceledException && timeout.TimedOut))
         {
             _logger.LogDebug("AutoNAT dial-back to {Peer} at {Address} failed: {Reason}", peer, address, e.Message);
             return false;

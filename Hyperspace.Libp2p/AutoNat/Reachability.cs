@@ -42,18 +42,18 @@ public sealed record ReachabilityState
     private const int MaxVotes = 32;
 
     /// <summary>Creates a state with no votes.</summary>
-    /// <param name="needed">The number of votes that must agree for a verdict.</param>
+    /// <param name="requiredVotes">The number of votes that must agree for a verdict.</param>
     /// <param name="maxAge">The time after which a vote expires.</param>
-    public ReachabilityState(int needed, TimeSpan maxAge)
+    public ReachabilityState(int requiredVotes, TimeSpan maxAge)
     {
-        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(needed);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(needed, MaxVotes / 2);
-        Needed = needed;
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(requiredVotes);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(requiredVotes, MaxVotes / 2);
+        RequiredVotes = requiredVotes;
         MaxAge = maxAge;
     }
 
     /// <summary>The number of votes that must agree for a verdict.</summary>
-    public int Needed { get; }
+    public int RequiredVotes { get; }
 
     /// <summary>The time after which a vote expires.</summary>
     public TimeSpan MaxAge { get; }
@@ -76,8 +76,8 @@ public sealed record ReachabilityState
         var yes = votes.Count(v => v.Item2);
         var no = votes.Length - yes;
         var verdict =
-            yes >= Needed && (yes > no || (yes == no && Verdict == Reachability.Public)) ? Reachability.Public
-            : no >= Needed && (no > yes || (no == yes && Verdict == Reachability.Private)) ? Reachability.Private
+            yes >= RequiredVotes && (yes > no || (yes == no && Verdict == Reachability.Public)) ? Reachability.Public
+            : no >= RequiredVotes && (no > yes || (no == yes && Verdict == Reachability.Private)) ? Reachability.Private
             : Verdict;
         return this with
         {

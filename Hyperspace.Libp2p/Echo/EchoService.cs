@@ -13,7 +13,7 @@ public sealed class EchoService
     /// <summary>The protocol id.</summary>
     public const string Protocol = "/hyperspace/echo/1.0.0";
 
-    private const int Chunk = 64 * 1024;
+    private const int ChunkSize = 64 * 1024;
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
     private readonly ISwitch _switch;
     private readonly TimeProvider _time;
@@ -24,7 +24,7 @@ public sealed class EchoService
         ArgumentNullException.ThrowIfNull(peers);
         _switch = peers;
         _time = time ?? TimeProvider.System;
-        peers.Handle(Protocol, ServeAsync, SwitchLimits.EchoStreams);
+        peers.Handle(Protocol, ServeAsync, SwitchLimits.MaxEchoStreams);
     }
 
     /// <summary>
@@ -57,36 +57,36 @@ public sealed class EchoService
     private async Task<IReadOnlyList<TimeSpan>> EchoAsync(IPeerStream stream, int bytes, int rounds, CancellationToken cancellationToken)
     {
         var sent = RandomNumberGenerator.GetBytes(bytes);
-        var took = new List<TimeSpan>();
+        var durations = new List<TimeSpan>();
         for (var round = 1; round <= rounds; round++)
         {
             var start = _time.GetTimestamp();
 
             // Read and write concurrently. Writing alone would deadlock once the windows are full in both directions.
-            var coming = ReadBackAsync(stream, sent, cancellationToken);
+            var readBack = ReadBackAsync(stream, sent, cancellationToken);
             await stream.WriteAsync(sent, cancellationToken).ConfigureAwait(false);
             if (round == rounds)
             {
                 await stream.CloseWriteAsync(cancellationToken).ConfigureAwait(false);
             }
 
-            await coming.ConfigureAwait(false);
-            took.Add(_time.GetElapsedTime(start));
+            await readBack.ConfigureAwait(false);
+            durations.Add(_time.GetElapsedTime(start));
         }
 
         return await stream.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) == 0
-            ? took
+            ? durations
             : throw new IOException($"Echo failed: {stream.RemotePeer} returned more bytes than were sent.");
     }
 
     private static async Task ReadBackAsync(IPeerStream stream, ReadOnlyMemory<byte> sent, CancellationToken cancellationToken)
     {
-        var buffer = ArrayPool<byte>.Shared.Rent(Chunk);
+        var buffer = ArrayPool<byte>.Shared.Rent(ChunkSize);
         try
         {
             for (var read = 0; read < sent.Length; )
             {
-                var count = await stream.ReadAsync(buffer.AsMemory(0, Math.Min(Chunk, sent.Length - read)), cancellationToken).ConfigureAwait(false);
+                var count = await stream.ReadAsync(buffer.AsMemory(0, Math.Min(ChunkSize, sent.Length - read)), cancellationToken).ConfigureAwait(false);
                 if (count == 0)
                 {
                     throw new IOException($"Echo failed: {stream.RemotePeer} returned only {read} of {sent.Length} bytes.");
@@ -109,7 +109,7 @@ public sealed class EchoService
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         using var idle = new TimedCancellation(IdleTimeout, _time, cancellationToken);
-        var buffer = ArrayPool<byte>.Shared.Rent(Chunk);
+        var buffer = ArrayPool<byte>.Shared.Rent(ChunkSize);
         try
         {
             while (true)

@@ -7,7 +7,7 @@ namespace Hyperspace.Libp2p.GossipSub;
 internal sealed record Author(PeerId Peer, PublicKey Key)
 {
     /// <summary>Creates the author for a key pair.</summary>
-    public static Author Of(KeyPair keys) => new(keys.PeerId, keys.PublicKey);
+    public static Author From(KeyPair keys) => new(keys.PeerId, keys.PublicKey);
 }
 
 /// <summary>A bounded, thread-safe cache of authors, keyed by their <c>from</c> bytes.</summary>
@@ -55,7 +55,7 @@ internal sealed class AuthorCache
 internal sealed class TopicTable
 {
     private const int Capacity = 512;
-    private static readonly System.Text.UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+    private static readonly System.Text.UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
     private readonly Dictionary<byte[], string> _topics = new(BytesComparer.Instance);
 
     /// <summary>Returns the topic name, or null if the bytes are not valid UTF-8.</summary>
@@ -69,7 +69,7 @@ internal sealed class TopicTable
 
         try
         {
-            topic = Strict.GetString(utf8);
+            topic = StrictUtf8.GetString(utf8);
         }
         catch (System.Text.DecoderFallbackException)
         {

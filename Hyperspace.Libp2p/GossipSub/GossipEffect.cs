@@ -14,7 +14,7 @@ internal enum GossipEffectKind : byte
 
     /// <summary>
     /// Validate <see cref="GossipEffect.Message"/>, received from <see cref="GossipEffect.Peer"/>, and report the result to
-    /// <see cref="GossipSubRouter.Validated"/>.
+    /// <see cref="GossipSubRouter.OnValidated"/>.
     /// </summary>
     Validate,
 
@@ -50,7 +50,7 @@ internal static class GossipSubProtocol
     public static readonly IReadOnlyList<string> Ids = ["/meshsub/1.2.0", "/meshsub/1.1.0", "/meshsub/1.0.0", "/floodsub/1.0.0"];
 
     /// <summary>Returns the version for a protocol id, or null if the id is not a pubsub protocol.</summary>
-    public static GossipSubVersion? VersionOf(string protocol) =>
+    public static GossipSubVersion? GetVersion(string protocol) =>
         protocol switch
         {
             "/meshsub/1.2.0" => GossipSubVersion.V12,

@@ -3,61 +3,61 @@ namespace Hyperspace.Libp2p.GossipSub;
 /// <summary>Tracks outstanding IWANT promises. As in go-libp2p and js-libp2p, one random message id is tracked per IWANT request.</summary>
 internal sealed class GossipPromises
 {
-    private readonly Dictionary<MessageKey, List<(PeerId Peer, long Deadline)>> _owed = [];
+    private readonly Dictionary<MessageKey, List<(PeerId Peer, long Deadline)>> _promises = [];
 
     /// <summary>The number of messages with an outstanding promise.</summary>
-    public int Count => _owed.Count;
+    public int Count => _promises.Count;
 
     public void Add(MessageKey key, PeerId peer, long deadline)
     {
-        if (!_owed.TryGetValue(key, out var debtors))
+        if (!_promises.TryGetValue(key, out var peers))
         {
-            _owed[key] = debtors = new List<(PeerId, long)>(1);
+            _promises[key] = peers = new List<(PeerId, long)>(1);
         }
 
-        if (!debtors.Exists(d => d.Peer == peer))
+        if (!peers.Exists(d => d.Peer == peer))
         {
-            debtors.Add((peer, deadline));
+            peers.Add((peer, deadline));
         }
     }
 
     /// <summary>Clears all promises for a message after it arrives from any peer.</summary>
-    public void Fulfil(MessageKey key)
+    public void Fulfill(MessageKey key)
     {
-        if (_owed.Count > 0)
+        if (_promises.Count > 0)
         {
-            _owed.Remove(key);
+            _promises.Remove(key);
         }
     }
 
     /// <summary>Removes overdue promises and reports each peer that broke one.</summary>
-    public void CollectBroken(long now, Action<PeerId> broken)
+    public void CollectBroken(long now, Action<PeerId> onBroken)
     {
-        foreach (var (key, debtors) in _owed)
+        foreach (var (key, peers) in _promises)
         {
-            for (var i = debtors.Count - 1; i >= 0; i--)
+            for (var i = peers.Count - 1; i >= 0; i--)
             {
-                if (debtors[i].Deadline <= now)
+                if (peers[i].Deadline <= now)
                 {
-                    broken(debtors[i].Peer);
-                    debtors.RemoveAt(i);
+                    onBroken(peers[i].Peer);
+                    peers.RemoveAt(i);
                 }
             }
 
-            if (debtors.Count == 0)
+            if (peers.Count == 0)
             {
-                _owed.Remove(key);
+                _promises.Remove(key);
             }
         }
     }
 
-    public void Forget(PeerId peer)
+    public void RemovePeer(PeerId peer)
     {
-        foreach (var (key, debtors) in _owed)
+        foreach (var (key, peers) in _promises)
         {
-            if (debtors.RemoveAll(d => d.Peer == peer) > 0 && debtors.Count == 0)
+            if (peers.RemoveAll(d => d.Peer == peer) > 0 && peers.Count == 0)
             {
-                _owed.Remove(key);
+                _promises.Remove(key);
             }
         }
     }

@@ -33,7 +33,7 @@ internal sealed class GossipRpc
     public List<ReadOnlyMemory<byte>>? IDontWant { get; set; }
 
     /// <summary>Whether the remote peer sent more items than the limits allow. The excess items were not read.</summary>
-    public bool Excessive { get; set; }
+    public bool ExceedsLimits { get; set; }
 
     /// <summary>Whether the RPC contains subscriptions or control messages.</summary>
     public bool HasControl =>

@@ -32,7 +32,7 @@ internal static partial class GossipRpcCodec
                 body.Write(subscriptions.WrittenSpan);
                 if (control.WrittenCount > 0)
                 {
-                    PutBytes(body, 3, control.WrittenSpan);
+                    WriteBytesField(body, 3, control.WrittenSpan);
                 }
 
                 var frame = new byte[Varint.SizeOf((ulong)body.WrittenCount) + body.WrittenCount];
@@ -46,7 +46,7 @@ internal static partial class GossipRpcCodec
 
         void Add(ArrayBufferWriter<byte> to, int field)
         {
-            PutBytes(to, field, item.WrittenSpan);
+            WriteBytesField(to, field, item.WrittenSpan);
             item.ResetWrittenCount();
             FlushOver(maxSize);
         }
@@ -57,12 +57,12 @@ internal static partial class GossipRpcCodec
             {
                 if (topic is not null)
                 {
-                    PutText(item, 1, topic);
+                    WriteStringField(item, 1, topic);
                 }
 
                 do
                 {
-                    PutBytes(item, idField, ids[i++].Span);
+                    WriteBytesField(item, idField, ids[i++].Span);
                 } while (i < ids.Count && item.WrittenCount < maxSize / 2);
 
                 Add(control, controlField);
@@ -71,35 +71,35 @@ internal static partial class GossipRpcCodec
 
         foreach (var subscription in rpc.Subscriptions ?? [])
         {
-            PutNumber(item, 1, subscription.Subscribe ? 1u : 0u);
-            PutText(item, 2, subscription.Topic);
+            WriteVarintField(item, 1, subscription.Subscribe ? 1u : 0u);
+            WriteStringField(item, 2, subscription.Topic);
             Add(subscriptions, 1);
         }
 
         foreach (var topic in rpc.Graft ?? [])
         {
-            PutText(item, 1, topic);
+            WriteStringField(item, 1, topic);
             Add(control, 3);
         }
 
         foreach (var prune in rpc.Prune ?? [])
         {
-            PutText(item, 1, prune.Topic);
+            WriteStringField(item, 1, prune.Topic);
             foreach (var (peer, record) in prune.Peers ?? [])
             {
-                PutBytes(info, 1, peer.Bytes.Span);
+                WriteBytesField(info, 1, peer.Bytes.Span);
                 if (record is not null)
                 {
-                    PutBytes(info, 2, record);
+                    WriteBytesField(info, 2, record);
                 }
 
-                PutBytes(item, 2, info.WrittenSpan);
+                WriteBytesField(item, 2, info.WrittenSpan);
                 info.ResetWrittenCount();
             }
 
             if (prune.BackoffSeconds is { } backoff)
             {
-                PutNumber(item, 3, backoff);
+                WriteVarintField(item, 3, backoff);
             }
 
             Add(control, 4);
@@ -116,18 +116,18 @@ internal static partial class GossipRpcCodec
         return frames;
     }
 
-    private static void PutNumber(ArrayBufferWriter<byte> to, int field, ulong value)
+    private static void WriteVarintField(ArrayBufferWriter<byte> to, int field, ulong value)
     {
         Varint.Write(to, (ulong)(field << 3));
         Varint.Write(to, value);
     }
 
-    private static void PutBytes(ArrayBufferWriter<byte> to, int field, ReadOnlySpan<byte> value)
+    private static void WriteBytesField(ArrayBufferWriter<byte> to, int field, ReadOnlySpan<byte> value)
     {
         Varint.Write(to, (ulong)((field << 3) | WireReader.LengthDelimited));
         Varint.Write(to, (ulong)value.Length);
         to.Write(value);
     }
 
-    private static void PutText(ArrayBufferWriter<byte> to, int field, string value) => PutBytes(to, field, Encoding.UTF8.GetBytes(value));
+    private static void WriteStringField(ArrayBufferWriter<byte> to, int field, string value) => WriteBytesField(to, field, Encoding.UTF8.GetBytes(value));
 }

@@ -13,7 +13,7 @@ internal static partial class GossipRpcCodec
     {
         var rpc = new GossipRpc();
         var reader = new WireReader(encoded);
-        while (reader.Next(out var field, out var type, out _, out var bytes))
+        while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
             if (type != WireReader.LengthDelimited)
             {
@@ -22,14 +22,14 @@ internal static partial class GossipRpcCodec
 
             switch (field)
             {
-                case 1 when Room(rpc, rpc.Subscriptions):
+                case 1 when CheckItemLimit(rpc, rpc.Subscriptions):
                     if (!ReadSubscription(rpc, bytes, topics, parameters.MaxTopicLength))
                     {
                         return null;
                     }
 
                     break;
-                case 2 when Room(rpc, rpc.Messages):
+                case 2 when CheckItemLimit(rpc, rpc.Messages):
                     if (SignedMessage.Parse(bytes, topics, parameters.MaxTopicLength, parameters.MessageIdForm, parameters.MessageId) is not { } message)
                     {
                         return null;
@@ -47,14 +47,14 @@ internal static partial class GossipRpcCodec
             }
         }
 
-        return reader.Malformed ? null : rpc;
+        return reader.IsMalformed ? null : rpc;
     }
 
-    private static bool Room<T>(GossipRpc rpc, List<T>? list)
+    private static bool CheckItemLimit<T>(GossipRpc rpc, List<T>? list)
     {
-        var room = list is null || list.Count < GossipSubLimits.MaxItems;
-        rpc.Excessive |= !room;
-        return room;
+        var hasCapacity = list is null || list.Count < GossipSubLimits.MaxItems;
+        rpc.ExceedsLimits |= !hasCapacity;
+        return hasCapacity;
     }
 
     private static bool ReadSubscription(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength)
@@ -62,7 +62,7 @@ internal static partial class GossipRpcCodec
         var subscribe = false;
         string? topic = null;
         var reader = new WireReader(encoded);
-        while (reader.Next(out var field, out var type, out var value, out var bytes))
+        while (reader.TryReadField(out var field, out var type, out var value, out var bytes))
         {
             switch (field, type)
             {
@@ -70,7 +70,7 @@ internal static partial class GossipRpcCodec
                     subscribe = value != 0;
                     break;
                 case (2, WireReader.LengthDelimited):
-                    topic = Topic(bytes, topics, maxTopicLength);
+                    topic = ReadTopic(bytes, topics, maxTopicLength);
                     break;
             }
         }
@@ -80,22 +80,22 @@ internal static partial class GossipRpcCodec
             (rpc.Subscriptions ??= []).Add(new TopicSubscription(topic, subscribe));
         }
 
-        return !reader.Malformed;
+        return !reader.IsMalformed;
     }
 
     private static bool ReadControl(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength)
     {
         int ihaveIds = 0,
-            introduced = 0;
+            pxPeerCount = 0;
         var reader = new WireReader(encoded);
-        while (reader.Next(out var field, out var type, out _, out var bytes))
+        while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
             var ok = (field, type) switch
             {
-                (1, WireReader.LengthDelimited) when Room(rpc, rpc.IHave) => ReadIHave(rpc, bytes, topics, maxTopicLength, ref ihaveIds),
+                (1, WireReader.LengthDelimited) when CheckItemLimit(rpc, rpc.IHave) => ReadIHave(rpc, bytes, topics, maxTopicLength, ref ihaveIds),
                 (2, WireReader.LengthDelimited) => ReadIds(rpc.IWant ??= [], bytes),
-                (3, WireReader.LengthDelimited) when Room(rpc, rpc.Graft) => ReadGraft(rpc, bytes, topics, maxTopicLength),
-                (4, WireReader.LengthDelimited) when Room(rpc, rpc.Prune) => ReadPrune(rpc, bytes, topics, maxTopicLength, ref introduced),
+                (3, WireReader.LengthDelimited) when CheckItemLimit(rpc, rpc.Graft) => ReadGraft(rpc, bytes, topics, maxTopicLength),
+                (4, WireReader.LengthDelimited) when CheckItemLimit(rpc, rpc.Prune) => ReadPrune(rpc, bytes, topics, maxTopicLength, ref pxPeerCount),
                 (5, WireReader.LengthDelimited) => ReadIds(rpc.IDontWant ??= [], bytes),
                 _ => true,
             };
@@ -105,7 +105,7 @@ internal static partial class GossipRpcCodec
             }
         }
 
-        return !reader.Malformed;
+        return !reader.IsMalformed;
     }
 
     private static bool ReadIHave(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength, ref int total)
@@ -113,11 +113,11 @@ internal static partial class GossipRpcCodec
         string? topic = null;
         var ids = new List<ReadOnlyMemory<byte>>();
         var reader = new WireReader(encoded);
-        while (reader.Next(out var field, out var type, out _, out var bytes))
+        while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
             if (type == WireReader.LengthDelimited && field == 1)
             {
-                topic = Topic(bytes, topics, maxTopicLength);
+                topic = ReadTopic(bytes, topics, maxTopicLength);
             }
             else if (type == WireReader.LengthDelimited && field == 2)
             {
@@ -135,14 +135,14 @@ internal static partial class GossipRpcCodec
             (rpc.IHave ??= []).Add(new IHave(topic, ids));
         }
 
-        return !reader.Malformed;
+        return !reader.IsMalformed;
     }
 
     /// <summary>Reads the message ids (field 1) of an IWANT or IDONTWANT.</summary>
     private static bool ReadIds(List<ReadOnlyMemory<byte>> ids, ReadOnlySpan<byte> encoded)
     {
         var reader = new WireReader(encoded);
-        while (reader.Next(out var field, out var type, out _, out var bytes))
+        while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
             if (
                 field == 1
@@ -155,39 +155,39 @@ internal static partial class GossipRpcCodec
             }
         }
 
-        return !reader.Malformed;
+        return !reader.IsMalformed;
     }
 
     private static bool ReadGraft(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength)
     {
         var reader = new WireReader(encoded);
-        while (reader.Next(out var field, out var type, out _, out var bytes))
+        while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
             // A GRAFT may list several topics. Each counts toward the limit.
-            if (field == 1 && type == WireReader.LengthDelimited && Room(rpc, rpc.Graft) && Topic(bytes, topics, maxTopicLength) is { } topic)
+            if (field == 1 && type == WireReader.LengthDelimited && CheckItemLimit(rpc, rpc.Graft) && ReadTopic(bytes, topics, maxTopicLength) is { } topic)
             {
                 (rpc.Graft ??= []).Add(topic);
             }
         }
 
-        return !reader.Malformed;
+        return !reader.IsMalformed;
     }
 
-    private static bool ReadPrune(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength, ref int introduced)
+    private static bool ReadPrune(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength, ref int pxPeerCount)
     {
         string? topic = null;
         ulong? backoff = null;
         List<PxPeer>? peers = null;
         var reader = new WireReader(encoded);
-        while (reader.Next(out var field, out var type, out var value, out var bytes))
+        while (reader.TryReadField(out var field, out var type, out var value, out var bytes))
         {
             switch (field, type)
             {
                 case (1, WireReader.LengthDelimited):
-                    topic = Topic(bytes, topics, maxTopicLength);
+                    topic = ReadTopic(bytes, topics, maxTopicLength);
                     break;
-                case (2, WireReader.LengthDelimited) when introduced < GossipSubLimits.MaxPxPeers:
-                    introduced++;
+                case (2, WireReader.LengthDelimited) when pxPeerCount < GossipSubLimits.MaxPxPeers:
+                    pxPeerCount++;
                     if (!ReadPxPeer(peers ??= [], bytes))
                     {
                         return false;
@@ -205,7 +205,7 @@ internal static partial class GossipRpcCodec
             (rpc.Prune ??= []).Add(new Prune(topic, backoff, peers is { Count: > 0 } ? peers : null));
         }
 
-        return !reader.Malformed;
+        return !reader.IsMalformed;
     }
 
     private static bool ReadPxPeer(List<PxPeer> peers, ReadOnlySpan<byte> encoded)
@@ -213,7 +213,7 @@ internal static partial class GossipRpcCodec
         ReadOnlySpan<byte> id = default,
             record = default;
         var reader = new WireReader(encoded);
-        while (reader.Next(out var field, out var type, out _, out var bytes))
+        while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
             switch (field, type)
             {
@@ -236,10 +236,10 @@ internal static partial class GossipRpcCodec
             // Skip the peer. A peer with an unsupported key type cannot be dialed anyway.
         }
 
-        return !reader.Malformed;
+        return !reader.IsMalformed;
     }
 
     /// <summary>Returns the topic name, or null if it is empty, too long or not valid UTF-8.</summary>
-    private static string? Topic(ReadOnlySpan<byte> utf8, TopicTable topics, int maxLength) =>
+    private static string? ReadTopic(ReadOnlySpan<byte> utf8, TopicTable topics, int maxLength) =>
         utf8.Length == 0 || utf8.Length > maxLength ? null : topics.Find(utf8);
 }

@@ -16,7 +16,7 @@ internal sealed partial class GossipSubRouter
         }
 
         List<ReadOnlyMemory<byte>>? wanted = null;
-        HashSet<MessageKey>? asked = null;
+        HashSet<MessageKey>? requested = null;
         foreach (var announcement in announcements)
         {
             if (!_topics.TryGetValue(announcement.Topic, out var topic) || !topic.Joined)
@@ -26,8 +26,8 @@ internal sealed partial class GossipSubRouter
 
             foreach (var id in announcement.Ids)
             {
-                var key = MessageKey.Of(id.Span);
-                if (!_seen.Contains(key) && (asked ??= []).Add(key))
+                var key = MessageKey.FromId(id.Span);
+                if (!_seen.Contains(key) && (requested ??= []).Add(key))
                 {
                     (wanted ??= []).Add(id);
                 }
@@ -39,15 +39,15 @@ internal sealed partial class GossipSubRouter
             return;
         }
 
-        Choose(wanted, _parameters.MaxIHaveLength - peer.IdsAsked);
+        KeepRandomSubset(wanted, _parameters.MaxIHaveLength - peer.IWantIdCount);
         if (wanted.Count == 0)
         {
             return;
         }
 
-        peer.IdsAsked += wanted.Count;
-        Pending(peer).IWant = wanted;
-        _promises.Add(MessageKey.Of(wanted[_random.Next(wanted.Count)].Span), peer.Peer, now + (long)_parameters.IWantFollowUp.TotalMilliseconds);
+        peer.IWantIdCount += wanted.Count;
+        GetPendingRpc(peer).IWant = wanted;
+        _promises.Add(MessageKey.FromId(wanted[_random.Next(wanted.Count)].Span), peer.Peer, now + (long)_parameters.IWantFollowUp.TotalMilliseconds);
     }
 
     private void OnIWant(PeerState peer, List<ReadOnlyMemory<byte>>? ids, List<GossipEffect> effects)
@@ -59,8 +59,8 @@ internal sealed partial class GossipSubRouter
 
         foreach (var id in ids)
         {
-            var count = _cache.CountFor(MessageKey.Of(id.Span), peer.Peer, out var message);
-            if (count > 0 && count <= _parameters.GossipRetransmission && !Refused(peer, message!.Key))
+            var count = _cache.GetForPeer(MessageKey.FromId(id.Span), peer.Peer, out var message);
+            if (count > 0 && count <= _parameters.GossipRetransmission && !IsUnwanted(peer, message!.Key))
             {
                 Send(peer, message!, effects);
             }
@@ -69,17 +69,17 @@ internal sealed partial class GossipSubRouter
 
     private void OnIDontWant(PeerState peer, List<ReadOnlyMemory<byte>>? ids)
     {
-        var room = _parameters.MaxIDontWantIds - peer.IdsRefused;
-        if (ids is null || room <= 0)
+        var remaining = _parameters.MaxIDontWantIds - peer.IDontWantIdCount;
+        if (ids is null || remaining <= 0)
         {
             return;
         }
 
-        var heard = Math.Min(room, ids.Count);
-        peer.IdsRefused += heard;
-        for (var i = 0; i < heard; i++)
+        var accepted = Math.Min(remaining, ids.Count);
+        peer.IDontWantIdCount += accepted;
+        for (var i = 0; i < accepted; i++)
         {
-            (peer.Unwanted ??= [])[MessageKey.Of(ids[i].Span)] = _ticks;
+            (peer.Unwanted ??= [])[MessageKey.FromId(ids[i].Span)] = _ticks;
         }
     }
 
@@ -95,21 +95,21 @@ internal sealed partial class GossipSubRouter
 
             if (peer.Direct)
             {
-                SendPrune(topic, peer, _parameters.PruneBackoff, now, introduce: false);
+                SendPrune(topic, peer, _parameters.PruneBackoff, now, doPx: false);
             }
             else if (topic.Backoffs is { } backoffs && backoffs.TryGetValue(peer.Peer, out var until) && now < until)
             {
                 var early = now < until - (long)(_parameters.PruneBackoff - _parameters.GraftFloodThreshold).TotalMilliseconds;
-                _score.Misbehaved(peer.ScoreRecord, early ? 2 : 1);
-                SendPrune(topic, peer, _parameters.PruneBackoff, now, introduce: false);
+                _score.AddPenalty(peer.ScoreRecord, early ? 2 : 1);
+                SendPrune(topic, peer, _parameters.PruneBackoff, now, doPx: false);
             }
             else if (peer.Score < 0)
             {
-                SendPrune(topic, peer, _parameters.PruneBackoff, now, introduce: false);
+                SendPrune(topic, peer, _parameters.PruneBackoff, now, doPx: false);
             }
             else if (topic.Mesh.Count >= _parameters.Dhi && !peer.Outbound)
             {
-                SendPrune(topic, peer, _parameters.PruneBackoff, now, introduce: true);
+                SendPrune(topic, peer, _parameters.PruneBackoff, now, doPx: true);
             }
             else
             {
@@ -134,18 +134,18 @@ internal sealed partial class GossipSubRouter
                 ? TimeSpan.FromSeconds(Math.Min(seconds, (ulong)_parameters.MaxBackoff.TotalSeconds))
                 : _parameters.PruneBackoff;
             AddBackoff(topic, peer.Peer, backoff, now);
-            if (trusted && prune.Peers is { } introduced)
+            if (trusted && prune.Peers is { } pxPeers)
             {
-                Connect(introduced, effects);
+                ConnectPxPeers(pxPeers, effects);
             }
         }
     }
 
     /// <summary>Requests connections to a random subset of the peer exchange (PX) peers, within this heartbeat's limit.</summary>
-    private void Connect(IReadOnlyList<PxPeer> introduced, List<GossipEffect> effects)
+    private void ConnectPxPeers(IReadOnlyList<PxPeer> pxPeers, List<GossipEffect> effects)
     {
-        var candidates = introduced.Where(p => p.Peer != _local && !_peers.ContainsKey(p.Peer)).DistinctBy(static p => p.Peer).ToList();
-        Choose(candidates, Math.Min(_parameters.PxPeers, _parameters.MaxPxConnects - _pxConnects));
+        var candidates = pxPeers.Where(p => p.Peer != _local && !_peers.ContainsKey(p.Peer)).DistinctBy(static p => p.Peer).ToList();
+        KeepRandomSubset(candidates, Math.Min(_parameters.PxPeers, _parameters.MaxPxConnects - _pxConnects));
         _pxConnects += candidates.Count;
         foreach (var (peer, record) in candidates)
         {

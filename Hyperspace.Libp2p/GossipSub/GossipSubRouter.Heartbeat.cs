@@ -13,14 +13,14 @@ internal sealed partial class GossipSubRouter
         foreach (var peer in _peers.Values)
         {
             peer.IHaveRpcs = 0;
-            peer.IdsAsked = 0;
-            peer.IdsRefused = 0;
-            ForgetRefusals(peer);
+            peer.IWantIdCount = 0;
+            peer.IDontWantIdCount = 0;
+            ExpireIDontWants(peer);
         }
 
         _pxConnects = 0;
 
-        _promises.CollectBroken(now, _score.Misbehaved);
+        _promises.CollectBroken(now, _score.AddPenalty);
         _score.Decay(now);
         _seen.Advance(now);
         _rejected.Advance(now);
@@ -31,17 +31,17 @@ internal sealed partial class GossipSubRouter
 
         foreach (var topic in _joined)
         {
-            MendMesh(topic, now);
-            Gossip(topic, topic.Mesh);
+            MaintainMesh(topic, now);
+            EmitGossip(topic, topic.Mesh);
         }
 
-        UpkeepFanout(now);
+        MaintainFanout(now);
         ConnectDirectPeers(effects);
         _cache.Shift();
         Flush(effects);
     }
 
-    private void ForgetRefusals(PeerState peer)
+    private void ExpireIDontWants(PeerState peer)
     {
         if (peer.Unwanted is not { } unwanted)
         {
@@ -101,7 +101,7 @@ internal sealed partial class GossipSubRouter
         }
     }
 
-    private void UpkeepFanout(long now)
+    private void MaintainFanout(long now)
     {
         foreach (var topic in _topics.Values)
         {
@@ -118,18 +118,18 @@ internal sealed partial class GossipSubRouter
             }
 
             fanout.RemoveAll(p => p.Score < _parameters.Score.PublishThreshold);
-            FillFrom(topic, fanout, _parameters.D);
-            Gossip(topic, fanout);
+            AddRandomSubscribers(topic, fanout, _parameters.D);
+            EmitGossip(topic, fanout);
         }
     }
 
     /// <summary>Sends IHAVE for the topic's recent messages to some of the peers outside the mesh or fanout.</summary>
-    private void Gossip(TopicState topic, List<PeerState> pushed)
+    private void EmitGossip(TopicState topic, List<PeerState> excluded)
     {
         _scratch.Clear();
         foreach (var peer in topic.Subscribers)
         {
-            if (peer.Meshes && peer.Score >= _parameters.Score.GossipThreshold && !pushed.Contains(peer))
+            if (peer.SupportsMesh && peer.Score >= _parameters.Score.GossipThreshold && !excluded.Contains(peer))
             {
                 _scratch.Add(peer);
             }
@@ -147,8 +147,8 @@ internal sealed partial class GossipSubRouter
             return;
         }
 
-        ChooseInTurn(topic, Math.Max(_parameters.Dlazy, (int)(_parameters.GossipFactor * _scratch.Count)));
-        Choose(ids, ids.Count);
+        SelectGossipPeers(topic, Math.Max(_parameters.Dlazy, (int)(_parameters.GossipFactor * _scratch.Count)));
+        KeepRandomSubset(ids, ids.Count);
         foreach (var peer in _scratch)
         {
             var announced = ids;
@@ -156,10 +156,10 @@ internal sealed partial class GossipSubRouter
             {
                 // Each peer receives a different random subset, so that together they cover all ids.
                 announced = [.. ids];
-                Choose(announced, _parameters.MaxIHaveLength);
+                KeepRandomSubset(announced, _parameters.MaxIHaveLength);
             }
 
-            (Pending(peer).IHave ??= []).Add(new IHave(topic.Name, announced));
+            (GetPendingRpc(peer).IHave ??= []).Add(new IHave(topic.Name, announced));
         }
     }
 
@@ -167,9 +167,9 @@ internal sealed partial class GossipSubRouter
     /// Reduces the candidates to a random subset, preferring peers not yet selected in the current round. A message is announced for only a few heartbeats, so
     /// a peer skipped in all of them would never receive its id.
     /// </summary>
-    private void ChooseInTurn(TopicState topic, int count)
+    private void SelectGossipPeers(TopicState topic, int count)
     {
-        Choose(_scratch, _scratch.Count);
+        KeepRandomSubset(_scratch, _scratch.Count);
         if (_scratch.Count > count)
         {
             var next = 0;

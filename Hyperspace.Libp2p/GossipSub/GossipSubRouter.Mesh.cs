@@ -2,14 +2,14 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 internal sealed partial class GossipSubRouter
 {
-    private void MendMesh(TopicState topic, long now)
+    private void MaintainMesh(TopicState topic, long now)
     {
         var mesh = topic.Mesh;
         for (var i = mesh.Count - 1; i >= 0; i--)
         {
             if (mesh[i].Score < 0)
             {
-                PruneAt(topic, i, now, introduce: false);
+                PruneAt(topic, i, now, doPx: false);
             }
         }
 
@@ -49,10 +49,10 @@ internal sealed partial class GossipSubRouter
     private void ShrinkMesh(TopicState topic, long now)
     {
         var mesh = topic.Mesh;
-        Choose(mesh, mesh.Count);
+        KeepRandomSubset(mesh, mesh.Count);
         var ranked = mesh.OrderByDescending(p => p.Score).ToList();
         var rest = ranked.GetRange(_parameters.Dscore, ranked.Count - _parameters.Dscore);
-        Choose(rest, rest.Count);
+        KeepRandomSubset(rest, rest.Count);
         ranked.RemoveRange(_parameters.Dscore, rest.Count);
         ranked.AddRange(rest);
 
@@ -77,7 +77,7 @@ internal sealed partial class GossipSubRouter
 
         for (var i = _parameters.D; i < ranked.Count; i++)
         {
-            PruneAt(topic, mesh.IndexOf(ranked[i]), now, introduce: true);
+            PruneAt(topic, mesh.IndexOf(ranked[i]), now, doPx: true);
         }
     }
 
@@ -92,21 +92,21 @@ internal sealed partial class GossipSubRouter
         _scratch.Clear();
         foreach (var peer in topic.Subscribers)
         {
-            if (MayGraft(topic, peer, now) && (filter is null || filter(peer)))
+            if (CanGraft(topic, peer, now) && (filter is null || filter(peer)))
             {
                 _scratch.Add(peer);
             }
         }
 
-        Choose(_scratch, missing);
+        KeepRandomSubset(_scratch, missing);
         foreach (var peer in _scratch)
         {
             Graft(topic, peer, now);
         }
     }
 
-    private bool MayGraft(TopicState topic, PeerState peer, long now) =>
-        peer.Meshes
+    private bool CanGraft(TopicState topic, PeerState peer, long now) =>
+        peer.SupportsMesh
         && peer.Score >= 0
         && !topic.Mesh.Contains(peer)
         // Wait one extra heartbeat, because the remote peer's backoff started later and it could penalize the GRAFT as early.
@@ -119,47 +119,47 @@ internal sealed partial class GossipSubRouter
     private void JoinMesh(TopicState topic, PeerState peer, long now)
     {
         topic.Mesh.Add(peer);
-        _score.Grafted(peer.ScoreRecord, topic.Name, now);
+        _score.OnGraft(peer.ScoreRecord, topic.Name, now);
     }
 
     private void LeaveMesh(TopicState topic, PeerState peer)
     {
         if (topic.Mesh.Remove(peer))
         {
-            _score.Pruned(peer.ScoreRecord, topic.Name);
+            _score.OnPrune(peer.ScoreRecord, topic.Name);
         }
     }
 
     private void Graft(TopicState topic, PeerState peer, long now)
     {
         JoinMesh(topic, peer, now);
-        (Pending(peer).Graft ??= []).Add(topic.Name);
+        (GetPendingRpc(peer).Graft ??= []).Add(topic.Name);
     }
 
-    private void PruneAt(TopicState topic, int index, long now, bool introduce)
+    private void PruneAt(TopicState topic, int index, long now, bool doPx)
     {
         var peer = topic.Mesh[index];
         topic.Mesh.RemoveAt(index);
-        _score.Pruned(peer.ScoreRecord, topic.Name);
-        SendPrune(topic, peer, _parameters.PruneBackoff, now, introduce);
+        _score.OnPrune(peer.ScoreRecord, topic.Name);
+        SendPrune(topic, peer, _parameters.PruneBackoff, now, doPx);
     }
 
-    private void SendPrune(TopicState topic, PeerState peer, TimeSpan backoff, long now, bool introduce)
+    private void SendPrune(TopicState topic, PeerState peer, TimeSpan backoff, long now, bool doPx)
     {
         AddBackoff(topic, peer.Peer, backoff, now);
-        (Pending(peer).Prune ??= []).Add(
+        (GetPendingRpc(peer).Prune ??= []).Add(
             peer.Version >= GossipSubVersion.V11
-                ? new Prune(topic.Name, (ulong)backoff.TotalSeconds, introduce && _parameters.DoPx ? Introduce(topic, peer) : null)
+                ? new Prune(topic.Name, (ulong)backoff.TotalSeconds, doPx && _parameters.DoPx ? SelectPxPeers(topic, peer) : null)
                 : new Prune(topic.Name, null)
         );
     }
 
     /// <summary>Selects random peers of the topic with a non-negative score to offer to a pruned peer (PX).</summary>
-    private List<PxPeer>? Introduce(TopicState topic, PeerState to)
+    private List<PxPeer>? SelectPxPeers(TopicState topic, PeerState to)
     {
-        var candidates = topic.Subscribers.Where(p => p != to && p.Meshes && p.Score >= 0).ToList();
-        Choose(candidates, _parameters.PxPeers);
-        return candidates.Count == 0 ? null : candidates.ConvertAll(p => new PxPeer(p.Peer, _signedRecordOf(p.Peer)));
+        var candidates = topic.Subscribers.Where(p => p != to && p.SupportsMesh && p.Score >= 0).ToList();
+        KeepRandomSubset(candidates, _parameters.PxPeers);
+        return candidates.Count == 0 ? null : candidates.ConvertAll(p => new PxPeer(p.Peer, _getSignedRecord(p.Peer)));
     }
 
     private static void AddBackoff(TopicState topic, PeerId peer, TimeSpan backoff, long now)

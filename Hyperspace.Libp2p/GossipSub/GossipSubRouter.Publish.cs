@@ -8,7 +8,7 @@ internal sealed partial class GossipSubRouter
         _seen.Add(message.Key);
         _cache.Put(message);
         Published++;
-        var topic = Topic(message.Topic);
+        var topic = GetOrAddTopic(message.Topic);
         if (_parameters.FloodPublish)
         {
             foreach (var peer in topic.Subscribers)
@@ -23,7 +23,7 @@ internal sealed partial class GossipSubRouter
             return;
         }
 
-        foreach (var peer in TargetsOf(topic, now))
+        foreach (var peer in GetPublishTargets(topic, now))
         {
             Send(peer, message, effects);
         }
@@ -32,12 +32,12 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>Returns the mesh peers, topped up to D while the mesh is still forming, or the fanout peers if the topic is not joined.</summary>
-    private List<PeerState> TargetsOf(TopicState topic, long now)
+    private List<PeerState> GetPublishTargets(TopicState topic, long now)
     {
         if (!topic.Joined)
         {
             topic.LastPublish = now;
-            FillFrom(topic, topic.Fanout ??= [], _parameters.D);
+            AddRandomSubscribers(topic, topic.Fanout ??= [], _parameters.D);
             return topic.Fanout;
         }
 
@@ -48,7 +48,7 @@ internal sealed partial class GossipSubRouter
 
         _scratch.Clear();
         _scratch.AddRange(topic.Mesh);
-        FillFrom(topic, _scratch, _parameters.D);
+        AddRandomSubscribers(topic, _scratch, _parameters.D);
         return _scratch;
     }
 
@@ -56,25 +56,25 @@ internal sealed partial class GossipSubRouter
         effects.Add(new GossipEffect(GossipEffectKind.SendMessage, peer.Peer, message, null));
 
     /// <summary>Returns whether the peer may still need the message: it is not the author and has not sent IDONTWANT for it.</summary>
-    private bool Lacks(PeerState peer, SignedMessage message)
+    private bool ShouldForwardTo(PeerState peer, SignedMessage message)
     {
         if (peer.Peer.Bytes.Span.SequenceEqual(message.From))
         {
             return false;
         }
 
-        var refused = Refused(peer, message.Key);
-        Spared += refused ? 1 : 0;
-        return !refused;
+        var isUnwanted = IsUnwanted(peer, message.Key);
+        Suppressed += isUnwanted ? 1 : 0;
+        return !isUnwanted;
     }
 
-    private static bool Refused(PeerState peer, MessageKey key) => peer.Unwanted is { } unwanted && unwanted.ContainsKey(key);
+    private static bool IsUnwanted(PeerState peer, MessageKey key) => peer.Unwanted is { } unwanted && unwanted.ContainsKey(key);
 
     private void SendToFloodPeers(TopicState topic, SignedMessage message, PeerState? except, List<GossipEffect> effects)
     {
         foreach (var peer in topic.FloodPeers ?? [])
         {
-            if (peer != except && peer.Score >= _parameters.Score.PublishThreshold && Lacks(peer, message))
+            if (peer != except && peer.Score >= _parameters.Score.PublishThreshold && ShouldForwardTo(peer, message))
             {
                 Send(peer, message, effects);
             }
@@ -82,7 +82,7 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>Adds random subscribers that meet the publish threshold until the list has <paramref name="count"/> peers.</summary>
-    private void FillFrom(TopicState topic, List<PeerState> targets, int count)
+    private void AddRandomSubscribers(TopicState topic, List<PeerState> targets, int count)
     {
         if (targets.Count >= count)
         {
@@ -92,13 +92,13 @@ internal sealed partial class GossipSubRouter
         var candidates = new List<PeerState>();
         foreach (var peer in topic.Subscribers)
         {
-            if (peer.Meshes && peer.Score >= _parameters.Score.PublishThreshold && !targets.Contains(peer))
+            if (peer.SupportsMesh && peer.Score >= _parameters.Score.PublishThreshold && !targets.Contains(peer))
             {
                 candidates.Add(peer);
             }
         }
 
-        Choose(candidates, count - targets.Count);
+        KeepRandomSubset(candidates, count - targets.Count);
         targets.AddRange(candidates);
     }
 }

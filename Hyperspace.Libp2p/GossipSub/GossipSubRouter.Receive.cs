@@ -10,9 +10,9 @@ internal sealed partial class GossipSubRouter
             return;
         }
 
-        if (rpc.Excessive)
+        if (rpc.ExceedsLimits)
         {
-            _score.Misbehaved(peer.ScoreRecord);
+            _score.AddPenalty(peer.ScoreRecord);
         }
 
         foreach (var subscription in rpc.Subscriptions ?? [])
@@ -54,7 +54,7 @@ internal sealed partial class GossipSubRouter
     /// <summary>
     /// Returns whether <see cref="Receive"/> would verify the message's signature, so that the caller can verify it in advance on another thread.
     /// </summary>
-    public bool Wants(PeerId from, SignedMessage message) =>
+    public bool NeedsSignatureCheck(PeerId from, SignedMessage message) =>
         message.Authenticity == Authenticity.Unchecked
         && _peers.TryGetValue(from, out var peer)
         && peer.Score >= _parameters.Score.GraylistThreshold
@@ -64,14 +64,14 @@ internal sealed partial class GossipSubRouter
         && !_seen.Contains(message.Key);
 
     /// <summary>Penalizes a peer whose RPC was malformed or exceeded the size limit.</summary>
-    public void ReceivedGarbage(PeerId from)
+    public void OnMalformedRpc(PeerId from)
     {
         Rejected++;
-        _score.Misbehaved(from);
+        _score.AddPenalty(from);
     }
 
     /// <summary>Applies the validation result for a message from a <see cref="GossipEffectKind.Validate"/> effect.</summary>
-    public void Validated(PeerId from, SignedMessage message, PubSub.Validation verdict, long now, List<GossipEffect> effects)
+    public void OnValidated(PeerId from, SignedMessage message, PubSub.Validation verdict, long now, List<GossipEffect> effects)
     {
         switch (verdict)
         {
@@ -81,10 +81,10 @@ internal sealed partial class GossipSubRouter
             case PubSub.Validation.Reject:
                 Rejected++;
                 _rejected.Add(message.Key);
-                _score.Rejected(message.Topic, message.Key, now);
+                _score.OnRejected(message.Topic, message.Key, now);
                 break;
             default:
-                _score.Ignored(message.Key);
+                _score.OnIgnored(message.Key);
                 break;
         }
     }
@@ -103,11 +103,11 @@ internal sealed partial class GossipSubRouter
                 return;
             }
 
-            var topic = Topic(subscription.Topic);
+            var topic = GetOrAddTopic(subscription.Topic);
             if (peer.Topics.Add(topic))
             {
                 topic.Subscribers.Add(peer);
-                if (!peer.Meshes)
+                if (!peer.SupportsMesh)
                 {
                     (topic.FloodPeers ??= []).Add(peer);
                 }
@@ -148,11 +148,11 @@ internal sealed partial class GossipSubRouter
             Duplicates++;
             if (_rejected.Contains(message.Key))
             {
-                _score.InvalidMessage(peer.ScoreRecord, topic.Name);
+                _score.OnInvalidMessage(peer.ScoreRecord, topic.Name);
             }
             else
             {
-                _score.Duplicate(peer.ScoreRecord, topic.Name, message.Key, now);
+                _score.OnDuplicate(peer.ScoreRecord, topic.Name, message.Key, now);
             }
 
             return;
@@ -166,11 +166,11 @@ internal sealed partial class GossipSubRouter
         }
 
         _seen.Add(message.Key);
-        _promises.Fulfil(message.Key);
-        Refuse(topic, peer, message);
+        _promises.Fulfill(message.Key);
+        SendIDontWant(topic, peer, message);
         if (_needsValidation(topic.Name))
         {
-            _score.Pending(peer.ScoreRecord, message.Key);
+            _score.OnValidationStarted(peer.ScoreRecord, message.Key);
             effects.Add(new GossipEffect(GossipEffectKind.Validate, peer.Peer, message, null));
         }
         else
@@ -183,7 +183,7 @@ internal sealed partial class GossipSubRouter
     /// Sends IDONTWANT to the mesh as soon as a large message arrives, before validation. The signature must already be verified, or a forgery could make the
     /// mesh withhold the real message.
     /// </summary>
-    private void Refuse(TopicState topic, PeerState bringer, SignedMessage message)
+    private void SendIDontWant(TopicState topic, PeerState sender, SignedMessage message)
     {
         if (message.Data.Length < _parameters.IDontWantMinSize)
         {
@@ -192,9 +192,9 @@ internal sealed partial class GossipSubRouter
 
         foreach (var peer in topic.Mesh)
         {
-            if (peer != bringer && peer.Version >= GossipSubVersion.V12 && !peer.Peer.Bytes.Span.SequenceEqual(message.From) && !Refused(peer, message.Key))
+            if (peer != sender && peer.Version >= GossipSubVersion.V12 && !peer.Peer.Bytes.Span.SequenceEqual(message.From) && !IsUnwanted(peer, message.Key))
             {
-                (Pending(peer).IDontWant ??= []).Add(message.Id);
+                (GetPendingRpc(peer).IDontWant ??= []).Add(message.Id);
             }
         }
     }
@@ -202,13 +202,13 @@ internal sealed partial class GossipSubRouter
     private void RejectFrom(PeerState peer, TopicState topic)
     {
         Rejected++;
-        _score.InvalidMessage(peer.ScoreRecord, topic.Name);
+        _score.OnInvalidMessage(peer.ScoreRecord, topic.Name);
     }
 
     private void Accept(PeerId from, SignedMessage message, long now, List<GossipEffect> effects)
     {
-        _peers.TryGetValue(from, out var bringer);
-        _score.Accepted(bringer?.ScoreRecord, message.Topic, message.Key, now);
+        _peers.TryGetValue(from, out var sender);
+        _score.OnAccepted(sender?.ScoreRecord, message.Topic, message.Key, now);
         _cache.Put(message);
         if (!_topics.TryGetValue(message.Topic, out var topic) || !topic.Joined)
         {
@@ -219,12 +219,12 @@ internal sealed partial class GossipSubRouter
         effects.Add(new GossipEffect(GossipEffectKind.Deliver, from, message, null));
         foreach (var peer in topic.Mesh)
         {
-            if (peer != bringer && Lacks(peer, message))
+            if (peer != sender && ShouldForwardTo(peer, message))
             {
                 Send(peer, message, effects);
             }
         }
 
-        SendToFloodPeers(topic, message, bringer, effects);
+        SendToFloodPeers(topic, message, sender, effects);
     }
 }

@@ -15,7 +15,7 @@ internal sealed partial class GossipSubRouter
     private readonly Random _random;
     private readonly AuthorCache _authors;
     private readonly Func<string, bool> _needsValidation;
-    private readonly Func<PeerId, byte[]?> _signedRecordOf;
+    private readonly Func<PeerId, byte[]?> _getSignedRecord;
     private readonly PeerScore _score;
     private readonly SeenCache _seen;
     private readonly SeenCache _rejected;
@@ -31,7 +31,7 @@ internal sealed partial class GossipSubRouter
 
     /// <summary>
     /// Creates a router for <paramref name="local"/>. Messages produce a <see cref="GossipEffectKind.Validate"/> effect if <paramref name="needsValidation"/>
-    /// returns true for their topic. <paramref name="signedRecordOf"/> returns a peer's signed peer record for peer exchange (PX).
+    /// returns true for their topic. <paramref name="getSignedRecord"/> returns a peer's signed peer record for peer exchange (PX).
     /// </summary>
     public GossipSubRouter(
         PeerId local,
@@ -39,7 +39,7 @@ internal sealed partial class GossipSubRouter
         Random random,
         AuthorCache? authors = null,
         Func<string, bool>? needsValidation = null,
-        Func<PeerId, byte[]?>? signedRecordOf = null
+        Func<PeerId, byte[]?>? getSignedRecord = null
     )
     {
         _local = local;
@@ -47,7 +47,7 @@ internal sealed partial class GossipSubRouter
         _random = random;
         _authors = authors ?? new AuthorCache();
         _needsValidation = needsValidation ?? (static _ => false);
-        _signedRecordOf = signedRecordOf ?? (static _ => null);
+        _getSignedRecord = getSignedRecord ?? (static _ => null);
         _score = new PeerScore(parameters.Score);
         _seen = new SeenCache((long)parameters.SeenTtl.TotalMilliseconds);
         _rejected = new SeenCache((long)parameters.SeenTtl.TotalMilliseconds);
@@ -63,7 +63,7 @@ internal sealed partial class GossipSubRouter
     public long Rejected { get; private set; }
 
     /// <summary>The number of message copies not sent because the recipient sent IDONTWANT.</summary>
-    public long Spared { get; private set; }
+    public long Suppressed { get; private set; }
 
     /// <summary>The topics that this peer subscribes to.</summary>
     public IReadOnlyCollection<string> Topics => _joined.ConvertAll(t => t.Name);
@@ -71,28 +71,28 @@ internal sealed partial class GossipSubRouter
     /// <summary>The number of topics for which the router holds any state.</summary>
     internal int KnownTopics => _topics.Count;
 
-    public IReadOnlyCollection<PeerId> SubscribersOf(string topic) =>
+    public IReadOnlyCollection<PeerId> GetSubscribers(string topic) =>
         _topics.TryGetValue(topic, out var state) ? [.. state.Subscribers.Select(p => p.Peer)] : [];
 
     /// <summary>Returns the topics with the given prefix that connected peers subscribe to, with the subscriber count of each.</summary>
-    public IReadOnlyDictionary<string, int> TopicsOfPeers(string prefix) =>
+    public IReadOnlyDictionary<string, int> GetRemoteTopics(string prefix) =>
         _topics
             .Where(t => t.Value.Subscribers.Count > 0 && t.Key.StartsWith(prefix, StringComparison.Ordinal))
             .ToDictionary(t => t.Key, t => t.Value.Subscribers.Count, StringComparer.Ordinal);
 
-    public IReadOnlyCollection<PeerId> MeshOf(string topic) => _topics.TryGetValue(topic, out var state) ? state.Mesh.ConvertAll(p => p.Peer) : [];
+    public IReadOnlyCollection<PeerId> GetMesh(string topic) => _topics.TryGetValue(topic, out var state) ? state.Mesh.ConvertAll(p => p.Peer) : [];
 
     /// <summary>Returns the peers that are in at least one mesh.</summary>
-    public IReadOnlySet<PeerId> MeshPeers() => _topics.Values.SelectMany(t => t.Mesh).Select(p => p.Peer).ToHashSet();
+    public IReadOnlySet<PeerId> GetAllMeshPeers() => _topics.Values.SelectMany(t => t.Mesh).Select(p => p.Peer).ToHashSet();
 
-    internal IReadOnlyCollection<PeerId> FanoutOf(string topic) =>
+    internal IReadOnlyCollection<PeerId> GetFanout(string topic) =>
         _topics.TryGetValue(topic, out var state) && state.Fanout is { } fanout ? fanout.ConvertAll(p => p.Peer) : [];
 
     /// <summary>Returns a peer's score, or 0 if the peer is not connected.</summary>
-    public double ScoreOf(PeerId peer) => _peers.TryGetValue(peer, out var state) ? state.Score : 0;
+    public double GetScore(PeerId peer) => _peers.TryGetValue(peer, out var state) ? state.Score : 0;
 
     /// <summary>Returns the score breakdown of each connected peer.</summary>
-    public IReadOnlyList<PeerScoreBreakdown> Scores() => _score.Inspect();
+    public IReadOnlyList<PeerScoreBreakdown> GetScores() => _score.Inspect();
 
     /// <summary>
     /// Adds a connected peer and sends it this peer's subscriptions. <paramref name="address"/>, if known, is used for IP colocation scoring (P6). Has no
@@ -122,7 +122,7 @@ internal sealed partial class GossipSubRouter
     /// <summary>
     /// Resends the subscriptions, GRAFTs and cached message ids after the stream to a peer is reopened, because data sent on the previous stream may be lost.
     /// </summary>
-    public void Reopened(PeerId peer, List<GossipEffect> effects)
+    public void OnStreamReopened(PeerId peer, List<GossipEffect> effects)
     {
         if (!_peers.TryGetValue(peer, out var state))
         {
@@ -135,8 +135,8 @@ internal sealed partial class GossipSubRouter
             _cache.CollectIds(topic.Name, ids, _parameters.HistoryLength);
             if (ids.Count > 0)
             {
-                Choose(ids, _parameters.MaxIHaveLength);
-                (Pending(state).IHave ??= []).Add(new IHave(topic.Name, ids));
+                KeepRandomSubset(ids, _parameters.MaxIHaveLength);
+                (GetPendingRpc(state).IHave ??= []).Add(new IHave(topic.Name, ids));
             }
         }
 
@@ -147,10 +147,10 @@ internal sealed partial class GossipSubRouter
     {
         foreach (var topic in _joined)
         {
-            (Pending(state).Subscriptions ??= []).Add(new TopicSubscription(topic.Name, true));
+            (GetPendingRpc(state).Subscriptions ??= []).Add(new TopicSubscription(topic.Name, true));
             if (topic.Mesh.Contains(state))
             {
-                (Pending(state).Graft ??= []).Add(topic.Name);
+                (GetPendingRpc(state).Graft ??= []).Add(topic.Name);
             }
         }
 
@@ -180,14 +180,14 @@ internal sealed partial class GossipSubRouter
             topic.Mesh.Remove(state);
         }
 
-        _promises.Forget(peer);
+        _promises.RemovePeer(peer);
         _score.Disconnect(state.ScoreRecord, now);
     }
 
     /// <summary>Joins a topic: announces the subscription and builds a mesh from the fanout and the known subscribers.</summary>
     public void Subscribe(string topic, long now, List<GossipEffect> effects)
     {
-        var state = Topic(topic);
+        var state = GetOrAddTopic(topic);
         if (state.Joined)
         {
             return;
@@ -197,12 +197,12 @@ internal sealed partial class GossipSubRouter
         _joined.Add(state);
         foreach (var peer in _peers.Values)
         {
-            (Pending(peer).Subscriptions ??= []).Add(new TopicSubscription(topic, true));
+            (GetPendingRpc(peer).Subscriptions ??= []).Add(new TopicSubscription(topic, true));
         }
 
         foreach (var peer in state.Fanout ?? [])
         {
-            if (state.Mesh.Count < _parameters.D && MayGraft(state, peer, now))
+            if (state.Mesh.Count < _parameters.D && CanGraft(state, peer, now))
             {
                 Graft(state, peer, now);
             }
@@ -225,12 +225,12 @@ internal sealed partial class GossipSubRouter
         _joined.Remove(state);
         foreach (var peer in _peers.Values)
         {
-            (Pending(peer).Subscriptions ??= []).Add(new TopicSubscription(topic, false));
+            (GetPendingRpc(peer).Subscriptions ??= []).Add(new TopicSubscription(topic, false));
         }
 
         foreach (var peer in state.Mesh)
         {
-            _score.Pruned(peer.ScoreRecord, topic);
+            _score.OnPrune(peer.ScoreRecord, topic);
             SendPrune(state, peer, _parameters.UnsubscribeBackoff, now, _parameters.PxOnUnsubscribe);
         }
 
@@ -239,7 +239,7 @@ internal sealed partial class GossipSubRouter
         Flush(effects);
     }
 
-    private TopicState Topic(string name)
+    private TopicState GetOrAddTopic(string name)
     {
         if (!_topics.TryGetValue(name, out var topic))
         {
@@ -251,14 +251,14 @@ internal sealed partial class GossipSubRouter
 
     private void DropIfUnused(TopicState topic)
     {
-        if (topic.Unused)
+        if (topic.IsUnused)
         {
             _topics.Remove(topic.Name);
         }
     }
 
     /// <summary>Returns the control RPC that is sent to a peer after the current event is processed, creating it if needed.</summary>
-    private GossipRpc Pending(PeerState peer)
+    private GossipRpc GetPendingRpc(PeerState peer)
     {
         if (peer.Pending is null)
         {
@@ -281,7 +281,7 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>Reduces the list to <paramref name="count"/> random candidates, in random order.</summary>
-    private void Choose<T>(List<T> candidates, int count)
+    private void KeepRandomSubset<T>(List<T> candidates, int count)
     {
         var keep = Math.Clamp(count, 0, candidates.Count);
         for (var i = 0; i < keep; i++)

@@ -7,17 +7,17 @@ public sealed partial class GossipSubService
 {
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stop.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stop.Token);
         using var reader = new RpcFrameReader(stream, _options.MaxRpcSize);
         var batch = new InboundBatch(_options);
         var inbox = new List<GossipEffect>();
         var peer = stream.RemotePeer;
 
         // The remote peer's subscriptions may arrive before Identify completes.
-        AddPeer(peer, GossipSubProtocol.VersionOf(stream.Protocol) ?? GossipSubVersion.Floodsub);
+        AddPeer(peer, GossipSubProtocol.GetVersion(stream.Protocol) ?? GossipSubVersion.Floodsub);
         try
         {
-            while (await batch.FillAsync(reader, both.Token).ConfigureAwait(false))
+            while (await batch.FillAsync(reader, linked.Token).ConfigureAwait(false))
             {
                 Interlocked.Add(ref _bytesIn, batch.Bytes);
                 Receive(peer, batch, inbox);
@@ -35,7 +35,7 @@ public sealed partial class GossipSubService
             _options.Logger?.LogDebug("Invalid GossipSub frame from {Peer}: {Reason}", peer, e.Message);
             lock (_gate)
             {
-                _router.ReceivedGarbage(peer);
+                _router.OnMalformedRpc(peer);
             }
 
             stream.Reset();
@@ -54,10 +54,10 @@ public sealed partial class GossipSubService
         // Signature verification is expensive, so it runs outside the lock and only for new messages.
         lock (_gate)
         {
-            batch.SelectUnchecked(message => _router.Wants(peer, message));
+            batch.SelectUnchecked(message => _router.NeedsSignatureCheck(peer, message));
         }
 
-        batch.Check(_signatures);
+        batch.VerifySignatures(_signatures);
         lock (_gate)
         {
             _links.TryGetValue(peer, out var link);
@@ -66,7 +66,7 @@ public sealed partial class GossipSubService
             {
                 if (rpc.IDontWant is { } ids)
                 {
-                    link?.Queue.Withdraw(ids);
+                    link?.Queue.SkipUnwanted(ids);
                 }
 
                 _router.Receive(peer, rpc, now, _effects);
@@ -85,22 +85,22 @@ public sealed partial class GossipSubService
         foreach (var effect in inbox)
         {
             var (from, message) = (effect.Peer, effect.Message!);
-            var delivery = DeliveryOf(message, from);
+            var delivery = ToPubSubMessage(message, from);
             if (effect.Kind == GossipEffectKind.Deliver)
             {
                 accepted.Add(delivery);
             }
-            else if (_validators.Judge(delivery) is { } verdict)
+            else if (_validators.ValidateInline(delivery) is { } verdict)
             {
-                if (Conclude(from, message, verdict))
+                if (ApplyValidationResult(from, message, verdict))
                 {
                     accepted.Add(delivery);
                 }
             }
             else
             {
-                await _validators.RoomAsync(cancellationToken).ConfigureAwait(false);
-                _ = ConcludeLaterAsync(from, message, delivery);
+                await _validators.AcquireSlotAsync(cancellationToken).ConfigureAwait(false);
+                _ = ValidateInBackgroundAsync(from, message, delivery);
             }
         }
 
@@ -126,12 +126,12 @@ public sealed partial class GossipSubService
     /// Passes the validation result to the router, which forwards an accepted message. Returns whether the caller should deliver the message. The caller must
     /// deliver the validated instance, which holds the validator's data.
     /// </summary>
-    private bool Conclude(PeerId from, SignedMessage message, Validation verdict)
+    private bool ApplyValidationResult(PeerId from, SignedMessage message, Validation verdict)
     {
-        Libp2pTelemetry.GossipMessages.Add(1, new KeyValuePair<string, object?>("hyperspace.gossip.verdict", VerdictOf(verdict)));
+        Libp2pTelemetry.GossipMessages.Add(1, new KeyValuePair<string, object?>("hyperspace.gossip.verdict", ToTagValue(verdict)));
         lock (_gate)
         {
-            _router.Validated(from, message, verdict, Now(), _effects);
+            _router.OnValidated(from, message, verdict, Now(), _effects);
             var isWanted = _effects.RemoveAll(static effect => effect.Kind == GossipEffectKind.Deliver) > 0;
             Dispatch(null);
             return isWanted;
@@ -139,12 +139,12 @@ public sealed partial class GossipSubService
     }
 
     /// <summary>Validates a message in the background, so that a slow validator does not block other topics or the peer's later messages.</summary>
-    private async Task ConcludeLaterAsync(PeerId from, SignedMessage message, PubSubMessage delivery)
+    private async Task ValidateInBackgroundAsync(PeerId from, SignedMessage message, PubSubMessage delivery)
     {
         try
         {
-            var verdict = await _validators.JudgeAsync(delivery, _stop.Token).ConfigureAwait(false);
-            if (Conclude(from, message, verdict))
+            var verdict = await _validators.ValidateAsync(delivery, _stop.Token).ConfigureAwait(false);
+            if (ApplyValidationResult(from, message, verdict))
             {
                 await DeliverAsync(delivery, _stop.Token).ConfigureAwait(false);
             }
@@ -155,7 +155,7 @@ public sealed partial class GossipSubService
         }
     }
 
-    private static string VerdictOf(Validation verdict) =>
+    private static string ToTagValue(Validation verdict) =>
         verdict switch
         {
             Validation.Accept => "accept",
@@ -163,17 +163,17 @@ public sealed partial class GossipSubService
             _ => "ignore",
         };
 
-    private async ValueTask<Validation> JudgeOwnAsync(PubSubMessage message, CancellationToken cancellationToken)
+    private async ValueTask<Validation> ValidateLocalAsync(PubSubMessage message, CancellationToken cancellationToken)
     {
-        if (_validators.Judge(message) is { } verdict)
+        if (_validators.ValidateInline(message) is { } verdict)
         {
             return verdict;
         }
 
-        await _validators.RoomAsync(cancellationToken).ConfigureAwait(false);
-        return await _validators.JudgeAsync(message, cancellationToken).ConfigureAwait(false);
+        await _validators.AcquireSlotAsync(cancellationToken).ConfigureAwait(false);
+        return await _validators.ValidateAsync(message, cancellationToken).ConfigureAwait(false);
     }
 
-    private static PubSubMessage DeliveryOf(SignedMessage message, PeerId from) =>
+    private static PubSubMessage ToPubSubMessage(SignedMessage message, PeerId from) =>
         new(message.Topic, message.Author, from, message.SequenceNumber, message.Data, message.Id);
 }

@@ -8,13 +8,13 @@ public sealed partial class GossipSubService
 {
     private const int MaxDialsPerPeer = 4;
 
-    private void AddIfSpoken(PeerRecord peer)
+    private void AddPeerIfSupported(PeerRecord peer)
     {
         foreach (var protocol in GossipSubProtocol.Ids)
         {
             if (peer.Protocols.Contains(protocol))
             {
-                AddPeer(peer.Peer, GossipSubProtocol.VersionOf(protocol)!.Value);
+                AddPeer(peer.Peer, GossipSubProtocol.GetVersion(protocol)!.Value);
                 return;
             }
         }
@@ -23,7 +23,7 @@ public sealed partial class GossipSubService
     private void AddPeer(PeerId peer, GossipSubVersion version)
     {
         var outbound = _network.HasDialed(peer);
-        var addresses = _network.RemoteIpsOf(peer);
+        var addresses = _network.GetRemoteIps(peer);
         lock (_gate)
         {
             if (_disposed != 0 || _links.ContainsKey(peer))
@@ -31,7 +31,7 @@ public sealed partial class GossipSubService
                 return;
             }
 
-            var link = new PeerLink(_network, peer, _options, Reopened, l => RemovePeer(l.Peer, l), count => Interlocked.Add(ref _bytesOut, count));
+            var link = new PeerLink(_network, peer, _options, OnStreamReopened, l => RemovePeer(l.Peer, l), count => Interlocked.Add(ref _bytesOut, count));
             _links[peer] = link;
             _router.AddPeer(peer, version, outbound, _effects);
             _router.SetAddresses(peer, addresses);
@@ -40,12 +40,12 @@ public sealed partial class GossipSubService
         }
     }
 
-    private void RemovePeer(PeerId peer, PeerLink? only)
+    private void RemovePeer(PeerId peer, PeerLink? expectedLink)
     {
         PeerLink? link;
         lock (_gate)
         {
-            if (!_links.TryGetValue(peer, out link) || (only is not null && link != only))
+            if (!_links.TryGetValue(peer, out link) || (expectedLink is not null && link != expectedLink))
             {
                 return;
             }
@@ -58,11 +58,11 @@ public sealed partial class GossipSubService
         _ = link.StopAsync();
     }
 
-    private void Reopened(PeerLink link)
+    private void OnStreamReopened(PeerLink link)
     {
         lock (_gate)
         {
-            _router.Reopened(link.Peer, _effects);
+            _router.OnStreamReopened(link.Peer, _effects);
             Dispatch(null);
         }
     }
@@ -85,10 +85,10 @@ public sealed partial class GossipSubService
             }
 
             using var timeout = new CancellationTokenSource(_options.ConnectTimeout, _options.TimeProvider);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _stop.Token);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _stop.Token);
             foreach (var address in (_network.Find(peer)?.Addresses ?? []).Take(MaxDialsPerPeer))
             {
-                if (await DialAsync(address.WithPeer(peer), either.Token).ConfigureAwait(false))
+                if (await DialAsync(address.WithPeer(peer), linked.Token).ConfigureAwait(false))
                 {
                     return;
                 }
@@ -121,14 +121,14 @@ public sealed partial class GossipSubService
     /// <summary>
     /// Returns a task that completes when any recipient of the pending effects is no longer congested, or null unless all recipients are congested.
     /// </summary>
-    private Task? AllCongested()
+    private Task? GetBackpressureTask()
     {
         List<OutboundQueue>? congested = null;
         foreach (var effect in _effects)
         {
             if (effect.Kind == GossipEffectKind.SendMessage && _links.TryGetValue(effect.Peer, out var link))
             {
-                if (!link.Queue.Congested)
+                if (!link.Queue.IsCongested)
                 {
                     return null;
                 }
@@ -137,7 +137,7 @@ public sealed partial class GossipSubService
             }
         }
 
-        return congested is null ? null : Task.WhenAny(congested.ConvertAll(q => q.RoomAsync()));
+        return congested is null ? null : Task.WhenAny(congested.ConvertAll(q => q.WaitForCapacityAsync()));
     }
 
     /// <summary>Executes the router's effects and adds local deliveries and validations to <paramref name="inbox"/>. The caller must hold the lock.</summary>

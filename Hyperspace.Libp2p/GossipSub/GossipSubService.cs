@@ -23,7 +23,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
     private readonly Dictionary<PeerId, PeerLink> _links = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly TopicValidators _validators;
-    private readonly SignatureChecks _signatures;
+    private readonly GossipSignatureVerifier _signatures;
     private readonly SemaphoreSlim _connects;
     private readonly long _started;
     private readonly ITimer _heartbeat;
@@ -45,13 +45,13 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         ArgumentNullException.ThrowIfNull(keys);
         _network = network;
         _keys = keys;
-        _author = Author.Of(keys);
+        _author = Author.From(keys);
         _options = options ?? new GossipSubOptions();
         var random = _options.RandomSeed is { } seed ? new Random(seed) : new Random();
         _validators = new TopicValidators(_options.ValidationTimeout, _options.MaxConcurrentValidations, _options.TimeProvider, _options.Logger);
-        _signatures = new SignatureChecks(_authors, _options.MaxVerifyParallelism);
+        _signatures = new GossipSignatureVerifier(_authors, _options.MaxVerifyParallelism);
         _connects = new SemaphoreSlim(_options.MaxConcurrentConnects);
-        _router = new GossipSubRouter(_author.Peer, _options.Parameters, random, _authors, _validators.Covers, peer => network.Find(peer)?.SignedRecord);
+        _router = new GossipSubRouter(_author.Peer, _options.Parameters, random, _authors, _validators.HasValidator, peer => network.Find(peer)?.SignedRecord);
         _started = _options.TimeProvider.GetTimestamp();
 
         // As in go-libp2p and js-libp2p, start from the clock so that sequence numbers increase across restarts.
@@ -61,7 +61,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
             network.Handle(protocol, ServeAsync, GossipSubLimits.MaxInboundStreams);
         }
 
-        _heartbeat = _options.TimeProvider.CreateTimer(_ => Beat(), null, _options.Parameters.HeartbeatInitialDelay, _options.Parameters.HeartbeatInterval);
+        _heartbeat = _options.TimeProvider.CreateTimer(_ => OnHeartbeat(), null, _options.Parameters.HeartbeatInitialDelay, _options.Parameters.HeartbeatInterval);
         _observation = network.Observe(this);
     }
 
@@ -91,7 +91,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
                     _router.Rejected,
                     Interlocked.Read(ref _bytesIn),
                     Interlocked.Read(ref _bytesOut),
-                    _router.Spared
+                    _router.Suppressed
                 );
             }
         }
@@ -115,14 +115,14 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
     public IDisposable Subscribe(string topic, Action<PubSubMessage> handler)
     {
         ArgumentNullException.ThrowIfNull(handler);
-        CheckTopic(topic);
+        ValidateTopicName(topic);
         if (_options.Parameters.SubscriptionFilter?.Invoke(topic) == false)
         {
             throw new ArgumentException($"Topic '{topic}' is not allowed by the subscription filter.", nameof(topic));
         }
 
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed) != 0, this);
-        var subscription = new TopicHandler(topic, handler, _options.MaxQueuedDeliveries, _options.Logger, Leave);
+        var subscription = new TopicHandler(topic, handler, _options.MaxQueuedDeliveries, _options.Logger, RemoveHandler);
         lock (_gate)
         {
             _handlers = _handlers.SetItem(topic, _handlers.GetValueOrDefault(topic, []).Add(subscription));
@@ -136,7 +136,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
     /// <inheritdoc/>
     public async Task<ReadOnlyMemory<byte>> PublishAsync(string topic, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
-        CheckTopic(topic);
+        ValidateTopicName(topic);
         if (data.Length > _options.Parameters.MaxMessageSize)
         {
             throw new ArgumentException(
@@ -149,27 +149,27 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         cancellationToken.ThrowIfCancellationRequested();
         var sequence = (ulong)Interlocked.Increment(ref _sequence);
         var message = SignedMessage.Sign(_keys, _author, topic, data.Span, sequence, _options.Parameters.MessageIdForm, _options.Parameters.MessageId);
-        if (await JudgeOwnAsync(DeliveryOf(message, _author.Peer), cancellationToken).ConfigureAwait(false) != Validation.Accept)
+        if (await ValidateLocalAsync(ToPubSubMessage(message, _author.Peer), cancellationToken).ConfigureAwait(false) != Validation.Accept)
         {
-            throw new UnfitMessageException(
+            throw new PublishRejectedException(
                 $"The message ({data.Length} bytes) was not published because the validator of topic '{topic}' did not accept it. "
                     + $"Other peers would penalize this peer for sending it."
             );
         }
 
-        Task? room;
+        Task? backpressure;
         lock (_gate)
         {
             _router.Publish(message, Now(), _effects);
-            room = AllCongested();
+            backpressure = GetBackpressureTask();
             Dispatch(null);
         }
 
-        if (room is not null)
+        if (backpressure is not null)
         {
             try
             {
-                await room.WaitAsync(_options.QueueTimeout, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
+                await backpressure.WaitAsync(_options.QueueTimeout, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
             }
             catch (TimeoutException)
             {
@@ -181,7 +181,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
     }
 
     /// <inheritdoc/>
-    public void Validate(string topicPrefix, TopicValidator validator)
+    public void RegisterValidator(string topicPrefix, TopicValidator validator)
     {
         ArgumentNullException.ThrowIfNull(topicPrefix);
         ArgumentNullException.ThrowIfNull(validator);
@@ -189,7 +189,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
     }
 
     /// <inheritdoc/>
-    public void Validate(string topicPrefix, AsyncTopicValidator validator)
+    public void RegisterValidator(string topicPrefix, AsyncTopicValidator validator)
     {
         ArgumentNullException.ThrowIfNull(topicPrefix);
         ArgumentNullException.ThrowIfNull(validator);
@@ -197,55 +197,55 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
     }
 
     /// <inheritdoc/>
-    public IReadOnlyCollection<PeerId> SubscribersOf(string topic)
+    public IReadOnlyCollection<PeerId> GetSubscribers(string topic)
     {
         lock (_gate)
         {
-            return _router.SubscribersOf(topic);
+            return _router.GetSubscribers(topic);
         }
     }
 
     /// <inheritdoc/>
-    public IReadOnlyDictionary<string, int> TopicsOfPeers(string prefix)
+    public IReadOnlyDictionary<string, int> GetRemoteTopics(string prefix)
     {
         lock (_gate)
         {
-            return _router.TopicsOfPeers(prefix);
+            return _router.GetRemoteTopics(prefix);
         }
     }
 
     /// <inheritdoc/>
-    public IReadOnlyCollection<PeerId> MeshOf(string topic)
+    public IReadOnlyCollection<PeerId> GetMesh(string topic)
     {
         lock (_gate)
         {
-            return _router.MeshOf(topic);
+            return _router.GetMesh(topic);
         }
     }
 
     /// <summary>Returns a peer's score, or 0 if the peer is not connected.</summary>
-    public double ScoreOf(PeerId peer)
+    public double GetScore(PeerId peer)
     {
         lock (_gate)
         {
-            return _router.ScoreOf(peer);
+            return _router.GetScore(peer);
         }
     }
 
     /// <summary>Returns the score breakdown of each connected peer.</summary>
-    public IReadOnlyList<PeerScoreBreakdown> Scores()
+    public IReadOnlyList<PeerScoreBreakdown> GetScores()
     {
         lock (_gate)
         {
-            return _router.Scores();
+            return _router.GetScores();
         }
     }
 
     /// <inheritdoc/>
-    void ISwitchObserver.PeerIdentified(PeerRecord peer) => AddIfSpoken(peer);
+    void ISwitchObserver.PeerIdentified(PeerRecord peer) => AddPeerIfSupported(peer);
 
     /// <inheritdoc/>
-    void ISwitchObserver.PeerUpdated(PeerRecord peer) => AddIfSpoken(peer);
+    void ISwitchObserver.PeerUpdated(PeerRecord peer) => AddPeerIfSupported(peer);
 
     /// <inheritdoc/>
     void ISwitchObserver.PeerDisconnected(PeerId peer) => RemovePeer(peer, null);
@@ -272,12 +272,12 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
 
         await Task.WhenAll(links.Select(l => l.StopAsync())).ConfigureAwait(false);
         handlers.ForEach(h => h.Dispose());
-        await Task.WhenAll(handlers.Select(h => h.Pump)).ConfigureAwait(false);
+        await Task.WhenAll(handlers.Select(h => h.Completion)).ConfigureAwait(false);
     }
 
     private long Now() => (long)_options.TimeProvider.GetElapsedTime(_started).TotalMilliseconds;
 
-    private void CheckTopic(string topic)
+    private void ValidateTopicName(string topic)
     {
         ArgumentException.ThrowIfNullOrEmpty(topic);
         if (System.Text.Encoding.UTF8.GetByteCount(topic) > _options.Parameters.MaxTopicLength)
@@ -286,14 +286,14 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         }
     }
 
-    private void Leave(TopicHandler handler)
+    private void RemoveHandler(TopicHandler handler)
     {
         lock (_gate)
         {
-            var left = _handlers[handler.Topic].Remove(handler);
-            if (left.Length > 0)
+            var remaining = _handlers[handler.Topic].Remove(handler);
+            if (remaining.Length > 0)
             {
-                _handlers = _handlers.SetItem(handler.Topic, left);
+                _handlers = _handlers.SetItem(handler.Topic, remaining);
                 return;
             }
 

@@ -11,7 +11,7 @@ internal sealed class InboundBatch(GossipSubOptions options)
     private const int MaxBytes = 256 << 10;
     private readonly TopicTable _topics = new();
     private readonly List<SignedMessage> _unchecked = [];
-    private readonly List<(GossipRpc Rpc, int Index)> _places = [];
+    private readonly List<(GossipRpc Rpc, int Index)> _positions = [];
 
     public List<GossipRpc> Rpcs { get; } = [];
 
@@ -51,30 +51,30 @@ internal sealed class InboundBatch(GossipSubOptions options)
     }
 
     /// <summary>Selects the messages whose signatures must be verified.</summary>
-    public void SelectUnchecked(Func<SignedMessage, bool> wanted)
+    public void SelectUnchecked(Func<SignedMessage, bool> needsCheck)
     {
         _unchecked.Clear();
-        _places.Clear();
+        _positions.Clear();
         foreach (var rpc in Rpcs)
         {
             for (var i = 0; i < rpc.Messages?.Count; i++)
             {
-                if (wanted(rpc.Messages[i]))
+                if (needsCheck(rpc.Messages[i]))
                 {
                     _unchecked.Add(rpc.Messages[i]);
-                    _places.Add((rpc, i));
+                    _positions.Add((rpc, i));
                 }
             }
         }
     }
 
     /// <summary>Verifies the signatures of the selected messages.</summary>
-    public void Check(SignatureChecks signatures)
+    public void VerifySignatures(GossipSignatureVerifier signatures)
     {
-        signatures.Check(_unchecked);
-        for (var i = 0; i < _places.Count; i++)
+        signatures.Verify(_unchecked);
+        for (var i = 0; i < _positions.Count; i++)
         {
-            _places[i].Rpc.Messages![_places[i].Index] = _unchecked[i];
+            _positions[i].Rpc.Messages![_positions[i].Index] = _unchecked[i];
         }
     }
 

@@ -35,7 +35,7 @@ internal sealed class MessageCache(int historyLength, int historyGossip, long ma
     /// <summary>
     /// Looks up a message for a peer's IWANT. Returns the number of times that the peer has requested it, including this request, or -1 if it is not cached.
     /// </summary>
-    public int CountFor(MessageKey key, PeerId peer, out SignedMessage? message)
+    public int GetForPeer(MessageKey key, PeerId peer, out SignedMessage? message)
     {
         if (!_entries.TryGetValue(key, out var entry))
         {
@@ -53,8 +53,8 @@ internal sealed class MessageCache(int historyLength, int historyGossip, long ma
     /// <summary>Adds the ids of a topic's messages from the gossip window, or from the last <paramref name="heartbeats"/> heartbeats if specified.</summary>
     public void CollectIds(string topic, List<ReadOnlyMemory<byte>> ids, int? heartbeats = null)
     {
-        var left = heartbeats ?? historyGossip;
-        for (var window = _windows.First; window is not null && left > 0; window = window.Next, left--)
+        var remaining = heartbeats ?? historyGossip;
+        for (var window = _windows.First; window is not null && remaining > 0; window = window.Next, remaining--)
         {
             foreach (var message in window.Value)
             {

@@ -11,7 +11,7 @@ namespace Hyperspace.Libp2p.GossipSub;
 internal readonly record struct MessageKey(ulong High, ulong Low)
 {
     /// <summary>Computes the key of a message id.</summary>
-    public static MessageKey Of(ReadOnlySpan<byte> messageId)
+    public static MessageKey FromId(ReadOnlySpan<byte> messageId)
     {
         Span<byte> hash = stackalloc byte[32];
         SHA256.HashData(messageId, hash);

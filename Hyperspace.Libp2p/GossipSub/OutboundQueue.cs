@@ -12,11 +12,11 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
     private readonly Lock _gate = new();
     private readonly Queue<byte[]> _control = [];
     private readonly Queue<SignedMessage> _messages = [];
-    private readonly Channel<bool> _filled = Channel.CreateBounded<bool>(
+    private readonly Channel<bool> _itemsAvailable = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true }
     );
     private readonly HashSet<MessageKey> _unwanted = [];
-    private TaskCompletionSource? _room;
+    private TaskCompletionSource? _capacityAvailable;
     private long _messageBytes;
     private long _controlBytes;
     private long _dropped;
@@ -24,8 +24,8 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
     /// <summary>The number of dropped frames.</summary>
     public long Dropped => Interlocked.Read(ref _dropped);
 
-    /// <summary>Whether the message queue is more than half full. Publishers should then await <see cref="RoomAsync"/>.</summary>
-    public bool Congested => Volatile.Read(ref _messageBytes) > maxMessageBytes / 2;
+    /// <summary>Whether the message queue is more than half full. Publishers should then await <see cref="WaitForCapacityAsync"/>.</summary>
+    public bool IsCongested => Volatile.Read(ref _messageBytes) > maxMessageBytes / 2;
 
     public bool Enqueue(SignedMessage message)
     {
@@ -41,16 +41,16 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
             _messageBytes += message.Encoded.Length;
         }
 
-        _filled.Writer.TryWrite(true);
+        _itemsAvailable.Writer.TryWrite(true);
         return true;
     }
 
-    /// <summary>Queues a complete control frame. <paramref name="gossip"/> is true if the frame contains only gossip, such as IHAVE or IWANT.</summary>
-    public bool Enqueue(byte[] frame, bool gossip)
+    /// <summary>Queues a complete control frame. <paramref name="isGossip"/> is true if the frame contains only gossip, such as IHAVE or IWANT.</summary>
+    public bool Enqueue(byte[] frame, bool isGossip)
     {
         lock (_gate)
         {
-            if (_controlBytes + frame.Length > (gossip ? maxControlBytes / 2 : maxControlBytes))
+            if (_controlBytes + frame.Length > (isGossip ? maxControlBytes / 2 : maxControlBytes))
             {
                 _dropped++;
                 return false;
@@ -60,24 +60,24 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
             _controlBytes += frame.Length;
         }
 
-        _filled.Writer.TryWrite(true);
+        _itemsAvailable.Writer.TryWrite(true);
         return true;
     }
 
     /// <summary>Skips the queued messages that the peer already has (IDONTWANT). Skipped messages do not count as dropped.</summary>
-    public void Withdraw(IReadOnlyList<ReadOnlyMemory<byte>> ids)
+    public void SkipUnwanted(IReadOnlyList<ReadOnlyMemory<byte>> ids)
     {
         lock (_gate)
         {
             for (var i = 0; i < ids.Count && _messages.Count > 0 && _unwanted.Count < MaxUnwanted; i++)
             {
-                _unwanted.Add(MessageKey.Of(ids[i].Span));
+                _unwanted.Add(MessageKey.FromId(ids[i].Span));
             }
         }
     }
 
     /// <summary>Waits until the queue may have an item to send.</summary>
-    public ValueTask<bool> FilledAsync(CancellationToken cancellationToken) => _filled.Reader.ReadAsync(cancellationToken);
+    public ValueTask<bool> WaitForItemsAsync(CancellationToken cancellationToken) => _itemsAvailable.Reader.ReadAsync(cancellationToken);
 
     /// <summary>Dequeues the next control frame or message. Returns false if the queue is empty.</summary>
     public bool TryTake(out byte[]? frame, out SignedMessage? message)
@@ -105,22 +105,22 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
                 _unwanted.Clear();
             }
 
-            if (_room is { } room && !Congested)
+            if (_capacityAvailable is { } waiter && !IsCongested)
             {
-                _room = null;
-                room.SetResult();
+                _capacityAvailable = null;
+                waiter.SetResult();
             }
 
             return message is not null;
         }
     }
 
-    /// <summary>Waits until <see cref="Congested"/> is false.</summary>
-    public Task RoomAsync()
+    /// <summary>Waits until <see cref="IsCongested"/> is false.</summary>
+    public Task WaitForCapacityAsync()
     {
         lock (_gate)
         {
-            return Congested ? (_room ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
+            return IsCongested ? (_capacityAvailable ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
         }
     }
 }

@@ -4,10 +4,10 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>Manages the single outbound GossipSub stream to a peer. Opens the stream, writes queued frames, and reopens the stream after a failure.</summary>
-internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions options, Action<PeerLink> opened, Action<PeerLink> lost, Action<int> written)
+internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions options, Action<PeerLink> onReopened, Action<PeerLink> onLost, Action<int> onWritten)
 {
     private const int BufferSize = 64 << 10;
-    private const int MaxDelays = 32;
+    private const int MaxDelayFactor = 32;
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
     private readonly CancellationTokenSource _stop = new();
     private Task _loop = Task.CompletedTask;
@@ -39,7 +39,7 @@ internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions op
                 {
                     if (!first)
                     {
-                        opened(this);
+                        onReopened(this);
                     }
 
                     first = false;
@@ -59,11 +59,11 @@ internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions op
 
             if (!network.ConnectedPeers.Contains(Peer))
             {
-                lost(this);
+                onLost(this);
                 return;
             }
 
-            if (openedAt != 0 && options.TimeProvider.GetElapsedTime(openedAt) > options.ReopenDelay * MaxDelays)
+            if (openedAt != 0 && options.TimeProvider.GetElapsedTime(openedAt) > options.ReopenDelay * MaxDelayFactor)
             {
                 // The stream was open for a long time, so retry immediately. Another connection to the peer may be available.
                 openedAt = 0;
@@ -79,27 +79,27 @@ internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions op
                 return;
             }
 
-            delay = TimeSpan.FromTicks(Math.Min(delay.Ticks * 2, options.ReopenDelay.Ticks * MaxDelays));
+            delay = TimeSpan.FromTicks(Math.Min(delay.Ticks * 2, options.ReopenDelay.Ticks * MaxDelayFactor));
         }
     }
 
     private async Task<IPeerStream> OpenAsync()
     {
         using var timeout = new CancellationTokenSource(OpenTimeout, options.TimeProvider);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _stop.Token);
-        return await network.OpenStreamAsync(Peer, GossipSubProtocol.Ids, both.Token).ConfigureAwait(false);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _stop.Token);
+        return await network.OpenStreamAsync(Peer, GossipSubProtocol.Ids, linked.Token).ConfigureAwait(false);
     }
 
     private async Task WriteUntilBrokenAsync(IPeerStream stream)
     {
         using var broken = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        var watch = WatchAsync(stream, broken);
+        var watch = WatchForResetAsync(stream, broken);
         var buffer = ArrayPool<byte>.Shared.Rent(BufferSize);
         try
         {
             while (true)
             {
-                await Queue.FilledAsync(broken.Token).ConfigureAwait(false);
+                await Queue.WaitForItemsAsync(broken.Token).ConfigureAwait(false);
                 var used = 0;
                 while (Queue.TryTake(out var frame, out var message))
                 {
@@ -146,17 +146,17 @@ internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions op
         if (!data.IsEmpty)
         {
             await stream.WriteAsync(data, cancellationToken).ConfigureAwait(false);
-            written(data.Length);
+            onWritten(data.Length);
         }
     }
 
     /// <summary>Reads from the outbound stream to detect a reset before the next write. The remote peer is not expected to send data.</summary>
-    private static async Task WatchAsync(IPeerStream stream, CancellationTokenSource broken)
+    private static async Task WatchForResetAsync(IPeerStream stream, CancellationTokenSource broken)
     {
-        var nothing = new byte[64];
+        var discard = new byte[64];
         try
         {
-            while (await stream.ReadAsync(nothing, broken.Token).ConfigureAwait(false) > 0) { }
+            while (await stream.ReadAsync(discard, broken.Token).ConfigureAwait(false) > 0) { }
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {

@@ -10,17 +10,17 @@ internal sealed partial class PeerScore
     private readonly Queue<(MessageKey Key, long Until)> _windows = new();
 
     /// <summary>Records the first delivery of a message that is about to be validated.</summary>
-    public void Pending(PeerScoreRecord bringer, MessageKey key) => _deliveries[key] = new Delivery(bringer);
+    public void OnValidationStarted(PeerScoreRecord sender, MessageKey key) => _deliveries[key] = new Delivery(sender);
 
     /// <summary>Credits an accepted message: P2 for the first sender, and P3 for each mesh peer that delivered it.</summary>
-    public void Accepted(PeerScoreRecord? bringer, string topic, MessageKey key, long now)
+    public void OnAccepted(PeerScoreRecord? sender, string topic, MessageKey key, long now)
     {
-        var weights = parameters.Of(topic);
-        if (bringer is not null && weights.FirstDeliveriesWeight != 0)
+        var weights = parameters.ForTopic(topic);
+        if (sender is not null && weights.FirstDeliveriesWeight != 0)
         {
-            var counters = CountersOf(bringer, topic);
-            counters.First = Math.Min(counters.First + 1, weights.FirstDeliveriesCap);
-            bringer.Changed();
+            var counters = GetOrAddCounters(sender, topic);
+            counters.FirstDeliveries = Math.Min(counters.FirstDeliveries + 1, weights.FirstDeliveriesCap);
+            sender.Invalidate();
         }
 
         _deliveries.TryGetValue(key, out var delivery);
@@ -37,10 +37,10 @@ internal sealed partial class PeerScore
                 CountMeshDelivery(peer, topic);
             }
         }
-        else if (bringer is not null)
+        else if (sender is not null)
         {
-            CountMeshDelivery(bringer, topic);
-            _deliveries[key] = delivery = new Delivery(bringer);
+            CountMeshDelivery(sender, topic);
+            _deliveries[key] = delivery = new Delivery(sender);
         }
         else
         {
@@ -52,7 +52,7 @@ internal sealed partial class PeerScore
     }
 
     /// <summary>Applies the P4 penalty to every peer that delivered a rejected message.</summary>
-    public void Rejected(string topic, MessageKey key, long now)
+    public void OnRejected(string topic, MessageKey key, long now)
     {
         if (!_deliveries.Remove(key, out var delivery))
         {
@@ -68,40 +68,40 @@ internal sealed partial class PeerScore
                 Retain(record, now);
             }
 
-            InvalidMessage(record, topic);
+            OnInvalidMessage(record, topic);
         }
     }
 
     /// <summary>Stops tracking an ignored message without changing any score.</summary>
-    public void Ignored(MessageKey key) => _deliveries.Remove(key);
+    public void OnIgnored(MessageKey key) => _deliveries.Remove(key);
 
     /// <summary>Records a duplicate delivery of a seen message.</summary>
-    public void Duplicate(PeerScoreRecord bringer, string topic, MessageKey key, long now)
+    public void OnDuplicate(PeerScoreRecord sender, string topic, MessageKey key, long now)
     {
         if (
             _deliveries.TryGetValue(key, out var delivery)
             && (delivery.Until is null || now <= delivery.Until)
-            && delivery.Peers.Add(bringer)
+            && delivery.Peers.Add(sender)
             && delivery.Until is not null
         )
         {
-            CountMeshDelivery(bringer, topic);
+            CountMeshDelivery(sender, topic);
         }
     }
 
     /// <summary>Applies the P4 penalty for a message that has an invalid signature or was rejected earlier.</summary>
-    public void InvalidMessage(PeerScoreRecord record, string topic)
+    public void OnInvalidMessage(PeerScoreRecord record, string topic)
     {
-        CountersOf(record, topic).Invalid++;
-        record.Changed();
+        GetOrAddCounters(record, topic).InvalidMessages++;
+        record.Invalidate();
     }
 
     private void CountMeshDelivery(PeerScoreRecord record, string topic)
     {
         if (record.Topics is { } topics && topics.TryGetValue(topic, out var counters) && counters.InMesh)
         {
-            counters.Mesh = Math.Min(counters.Mesh + 1, counters.Parameters.MeshDeliveriesCap);
-            record.Changed();
+            counters.MeshDeliveries = Math.Min(counters.MeshDeliveries + 1, counters.Parameters.MeshDeliveriesCap);
+            record.Invalidate();
         }
     }
 

@@ -10,10 +10,10 @@ namespace Hyperspace.Libp2p.GossipSub;
 internal sealed partial class PeerScore(PeerScoreParameters parameters)
 {
     private readonly Dictionary<PeerId, PeerScoreRecord> _records = [];
-    private readonly ColocationCount _colocation = new(parameters.ColocationThreshold, parameters.ColocationWhitelist);
+    private readonly IpColocationTracker _colocation = new(parameters.ColocationThreshold, parameters.ColocationWhitelist);
 
     // Disconnected peers with penalties, in order of disconnection. An entry is stale if its peer has reconnected.
-    private readonly Queue<(PeerScoreRecord Record, long Since)> _left = new();
+    private readonly Queue<(PeerScoreRecord Record, long Since)> _disconnected = new();
     private long? _lastDecay;
 
     /// <summary>The number of tracked peers, including disconnected peers with retained penalties.</summary>
@@ -28,7 +28,7 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         }
 
         record.DisconnectedAt = null;
-        AskApplication(record);
+        RefreshAppSpecificScore(record);
         if (address is not null)
         {
             _colocation.Set(record, [address]);
@@ -48,12 +48,12 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         foreach (var counters in record.Topics?.Values ?? Enumerable.Empty<TopicCounters>())
         {
             LeaveMesh(counters);
-            (counters.First, counters.Mesh) = (0, 0);
+            (counters.FirstDeliveries, counters.MeshDeliveries) = (0, 0);
         }
 
         record.AppSpecific = 0;
-        record.Changed();
-        if (!record.InDebt)
+        record.Invalidate();
+        if (!record.HasPenalties)
         {
             Remove(record);
             return;
@@ -63,39 +63,39 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
     }
 
     /// <summary>Records that the peer joined a topic's mesh.</summary>
-    public void Grafted(PeerScoreRecord record, string topic, long now)
+    public void OnGraft(PeerScoreRecord record, string topic, long now)
     {
-        var counters = CountersOf(record, topic);
+        var counters = GetOrAddCounters(record, topic);
         (counters.InMesh, counters.MeshActive) = (true, false);
         (counters.GraftedAt, counters.TimeInMesh) = (now, 0);
-        record.Changed();
+        record.Invalidate();
     }
 
     /// <summary>Records that the peer left a topic's mesh. Any delivery deficit becomes a mesh failure penalty (P3b).</summary>
-    public void Pruned(PeerScoreRecord record, string topic)
+    public void OnPrune(PeerScoreRecord record, string topic)
     {
         if (record.Topics is { } topics && topics.TryGetValue(topic, out var counters))
         {
             LeaveMesh(counters);
-            record.Changed();
+            record.Invalidate();
         }
     }
 
     /// <summary>
     /// Adds <paramref name="count"/> to the peer's behavioral penalty (P7), for a broken promise, a GRAFT during backoff or an oversized RPC.
     /// </summary>
-    public void Misbehaved(PeerScoreRecord record, int count = 1)
+    public void AddPenalty(PeerScoreRecord record, int count = 1)
     {
         record.Behaviour += count;
-        record.Changed();
+        record.Invalidate();
     }
 
     /// <summary>Adds a behavioral penalty (P7) if the peer is still tracked.</summary>
-    public void Misbehaved(PeerId peer)
+    public void AddPenalty(PeerId peer)
     {
         if (_records.TryGetValue(peer, out var record))
         {
-            Misbehaved(record);
+            AddPenalty(record);
         }
     }
 
@@ -110,11 +110,11 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
 
         _lastDecay = now;
         while (
-            _left.TryPeek(out var oldest)
+            _disconnected.TryPeek(out var oldest)
             && (oldest.Record.DisconnectedAt != oldest.Since || now - oldest.Since > (long)parameters.RetainScore.TotalMilliseconds)
         )
         {
-            ForgetOldest();
+            EvictOldest();
         }
 
         foreach (var record in _records.Values)
@@ -131,12 +131,12 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
     public IReadOnlyList<PeerScoreBreakdown> Inspect() => [.. _records.Values.Where(static r => r.DisconnectedAt is null).Select(Inspect)];
 
     /// <summary>Computes the weighted components of a score, without side effects.</summary>
-    internal PeerScoreParts PartsOf(PeerScoreRecord record)
+    internal PeerScoreParts ComputeParts(PeerScoreRecord record)
     {
         var topics = 0.0;
         foreach (var counters in record.Topics?.Values ?? Enumerable.Empty<TopicCounters>())
         {
-            topics += ScoreOf(counters);
+            topics += ComputeTopicScore(counters);
         }
 
         if (parameters.TopicScoreCap > 0)
@@ -148,31 +148,31 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         return new PeerScoreParts(
             topics,
             parameters.AppSpecificWeight * record.AppSpecific,
-            record.Addresses is null ? 0 : parameters.ColocationWeight * _colocation.SurplusOf(record),
+            record.Addresses is null ? 0 : parameters.ColocationWeight * _colocation.GetColocationFactor(record),
             parameters.BehaviourWeight * excess * excess
         );
     }
 
     private PeerScoreBreakdown Inspect(PeerScoreRecord record)
     {
-        var parts = PartsOf(record);
+        var parts = ComputeParts(record);
         var topics = (record.Topics ?? []).Select(static t => new TopicScoreBreakdown(
             t.Key,
-            ScoreOf(t.Value),
+            ComputeTopicScore(t.Value),
             TimeSpan.FromMilliseconds(t.Value.TimeInMesh),
-            t.Value.First,
-            t.Value.Mesh,
+            t.Value.FirstDeliveries,
+            t.Value.MeshDeliveries,
             t.Value.Deficit,
             t.Value.MeshFailure,
-            t.Value.Invalid
+            t.Value.InvalidMessages
         ));
         return new PeerScoreBreakdown(record.Peer, parts.Sum, parts.Topics, parts.AppSpecific, parts.Colocation, parts.Behaviour, [.. topics]);
     }
 
-    private static double ScoreOf(TopicCounters counters)
+    private static double ComputeTopicScore(TopicCounters counters)
     {
         var parameters = counters.Parameters;
-        var score = parameters.FirstDeliveriesWeight * counters.First;
+        var score = parameters.FirstDeliveriesWeight * counters.FirstDeliveries;
         if (counters.InMesh)
         {
             score += parameters.TimeInMeshWeight * Math.Min(counters.TimeInMesh / parameters.TimeInMeshQuantum.TotalMilliseconds, parameters.TimeInMeshCap);
@@ -180,7 +180,7 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         }
 
         score += parameters.MeshFailureWeight * counters.MeshFailure;
-        score += parameters.InvalidMessagesWeight * counters.Invalid * counters.Invalid;
+        score += parameters.InvalidMessagesWeight * counters.InvalidMessages * counters.InvalidMessages;
         return parameters.TopicWeight * score;
     }
 
@@ -195,22 +195,22 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
 
     private void Decay(PeerScoreRecord record, long now)
     {
-        record.Behaviour = Decayed(record.Behaviour, parameters.BehaviourDecay);
+        record.Behaviour = ApplyDecay(record.Behaviour, parameters.BehaviourDecay);
         if (record.Topics is { } topics)
         {
             foreach (var (topic, counters) in topics)
             {
                 var weights = counters.Parameters;
-                counters.First = Decayed(counters.First, weights.FirstDeliveriesDecay);
-                counters.Mesh = Decayed(counters.Mesh, weights.MeshDeliveriesDecay);
-                counters.MeshFailure = Decayed(counters.MeshFailure, weights.MeshFailureDecay);
-                counters.Invalid = Decayed(counters.Invalid, weights.InvalidMessagesDecay);
+                counters.FirstDeliveries = ApplyDecay(counters.FirstDeliveries, weights.FirstDeliveriesDecay);
+                counters.MeshDeliveries = ApplyDecay(counters.MeshDeliveries, weights.MeshDeliveriesDecay);
+                counters.MeshFailure = ApplyDecay(counters.MeshFailure, weights.MeshFailureDecay);
+                counters.InvalidMessages = ApplyDecay(counters.InvalidMessages, weights.InvalidMessagesDecay);
                 if (counters.InMesh)
                 {
                     counters.TimeInMesh = now - counters.GraftedAt;
                     counters.MeshActive |= weights.CountsMeshDeliveries && counters.TimeInMesh > (long)weights.MeshDeliveriesActivation.TotalMilliseconds;
                 }
-                else if (counters.Empty)
+                else if (counters.IsEmpty)
                 {
                     topics.Remove(topic);
                 }
@@ -219,23 +219,23 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
             record.Topics = topics.Count > 0 ? topics : null;
         }
 
-        AskApplication(record);
+        RefreshAppSpecificScore(record);
     }
 
-    private double Decayed(double value, double factor) => value * factor < parameters.DecayToZero ? 0 : value * factor;
+    private double ApplyDecay(double value, double factor) => value * factor < parameters.DecayToZero ? 0 : value * factor;
 
-    private void AskApplication(PeerScoreRecord record)
+    private void RefreshAppSpecificScore(PeerScoreRecord record)
     {
         record.AppSpecific = parameters.AppSpecificScore?.Invoke(record.Peer) ?? 0;
-        record.Changed();
+        record.Invalidate();
     }
 
-    private TopicCounters CountersOf(PeerScoreRecord record, string topic)
+    private TopicCounters GetOrAddCounters(PeerScoreRecord record, string topic)
     {
         var topics = record.Topics ??= [];
         if (!topics.TryGetValue(topic, out var counters))
         {
-            topics[topic] = counters = new TopicCounters(parameters.Of(topic));
+            topics[topic] = counters = new TopicCounters(parameters.ForTopic(topic));
         }
 
         return counters;
@@ -244,16 +244,16 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
     private void Retain(PeerScoreRecord record, long now)
     {
         record.DisconnectedAt = now;
-        _left.Enqueue((record, now));
-        while (_left.Count > parameters.MaxRetained)
+        _disconnected.Enqueue((record, now));
+        while (_disconnected.Count > parameters.MaxRetained)
         {
-            ForgetOldest();
+            EvictOldest();
         }
     }
 
-    private void ForgetOldest()
+    private void EvictOldest()
     {
-        var (record, since) = _left.Dequeue();
+        var (record, since) = _disconnected.Dequeue();
         if (record.DisconnectedAt == since)
         {
             Remove(record);

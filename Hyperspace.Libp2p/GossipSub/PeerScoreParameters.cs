@@ -74,7 +74,7 @@ public sealed record PeerScoreParameters
     public int MaxRetained { get; init; } = 10_000;
 
     /// <summary>Returns the score parameters of a topic.</summary>
-    internal TopicScoreParameters Of(string topic) => Topics.TryGetValue(topic, out var own) ? own : DefaultTopic;
+    internal TopicScoreParameters ForTopic(string topic) => Topics.TryGetValue(topic, out var configured) ? configured : DefaultTopic;
 }
 
 /// <summary>The P1 to P4 score parameters of one topic. The defaults match js-libp2p's for a configured topic. A weight of 0 disables a component.</summary>

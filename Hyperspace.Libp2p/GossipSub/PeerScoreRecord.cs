@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p.GossipSub;
 internal sealed class PeerScoreRecord(PeerScore owner, PeerId peer)
 {
     private double _value;
-    private bool _known;
+    private bool _isCached;
 
     public PeerId Peer { get; } = peer;
 
@@ -15,10 +15,10 @@ internal sealed class PeerScoreRecord(PeerScore owner, PeerId peer)
     {
         get
         {
-            if (!_known)
+            if (!_isCached)
             {
-                _value = owner.PartsOf(this).Sum;
-                _known = true;
+                _value = owner.ComputeParts(this).Sum;
+                _isCached = true;
             }
 
             return _value;
@@ -41,9 +41,9 @@ internal sealed class PeerScoreRecord(PeerScore owner, PeerId peer)
     public long? DisconnectedAt { get; set; }
 
     /// <summary>Whether the peer has penalties that must persist if it reconnects.</summary>
-    public bool InDebt => Behaviour > 0 || (Topics?.Values.Any(static t => t.Invalid > 0 || t.MeshFailure > 0) ?? false);
+    public bool HasPenalties => Behaviour > 0 || (Topics?.Values.Any(static t => t.InvalidMessages > 0 || t.MeshFailure > 0) ?? false);
 
-    public void Changed() => _known = false;
+    public void Invalidate() => _isCached = false;
 }
 
 /// <summary>The score counters of one peer in one topic.</summary>
@@ -62,21 +62,21 @@ internal sealed class TopicCounters(TopicScoreParameters parameters)
     public bool MeshActive { get; set; }
 
     /// <summary>P2: the first message deliveries counter.</summary>
-    public double First { get; set; }
+    public double FirstDeliveries { get; set; }
 
     /// <summary>P3: the mesh message deliveries counter.</summary>
-    public double Mesh { get; set; }
+    public double MeshDeliveries { get; set; }
 
     /// <summary>P3b: the sum of the squared delivery deficits.</summary>
     public double MeshFailure { get; set; }
 
     /// <summary>P4: the invalid messages counter.</summary>
-    public double Invalid { get; set; }
+    public double InvalidMessages { get; set; }
 
     /// <summary>P3: the number of deliveries by which an active mesh peer is below the threshold.</summary>
-    public double Deficit => MeshActive ? Math.Max(0, Parameters.MeshDeliveriesThreshold - Mesh) : 0;
+    public double Deficit => MeshActive ? Math.Max(0, Parameters.MeshDeliveriesThreshold - MeshDeliveries) : 0;
 
-    public bool Empty => !InMesh && First == 0 && Mesh == 0 && MeshFailure == 0 && Invalid == 0;
+    public bool IsEmpty => !InMesh && FirstDeliveries == 0 && MeshDeliveries == 0 && MeshFailure == 0 && InvalidMessages == 0;
 }
 
 /// <summary>The weighted components of a peer score.</summary>

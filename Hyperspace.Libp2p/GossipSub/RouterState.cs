@@ -16,7 +16,7 @@ internal sealed class PeerState(PeerId peer, GossipSubVersion version, bool outb
     public bool Direct { get; } = direct;
 
     /// <summary>Whether the peer can join a mesh.</summary>
-    public bool Meshes { get; } = version != GossipSubVersion.Floodsub && !direct;
+    public bool SupportsMesh { get; } = version != GossipSubVersion.Floodsub && !direct;
 
     public double Score => Direct ? Math.Max(0, ScoreRecord.Value) : ScoreRecord.Value;
 
@@ -27,13 +27,13 @@ internal sealed class PeerState(PeerId peer, GossipSubVersion version, bool outb
     public int IHaveRpcs { get; set; }
 
     /// <summary>The number of message ids requested from the peer in this heartbeat.</summary>
-    public int IdsAsked { get; set; }
+    public int IWantIdCount { get; set; }
 
     /// <summary>The messages for which the peer sent IDONTWANT, with the heartbeat in which each IDONTWANT arrived, or null if there are none.</summary>
     public Dictionary<MessageKey, long>? Unwanted { get; set; }
 
     /// <summary>The number of IDONTWANT ids received from the peer in this heartbeat.</summary>
-    public int IdsRefused { get; set; }
+    public int IDontWantIdCount { get; set; }
 
     /// <summary>The control RPC to send after the current event is processed, or null if there is none.</summary>
     public GossipRpc? Pending { get; set; }
@@ -69,5 +69,5 @@ internal sealed class TopicState(string name)
     /// <summary>The end of each peer's backoff, before which neither side may graft. Entries outlive the peer's connection.</summary>
     public Dictionary<PeerId, long>? Backoffs { get; set; }
 
-    public bool Unused => !Joined && Fanout is null && Subscribers.Count == 0 && Backoffs is null;
+    public bool IsUnused => !Joined && Fanout is null && Subscribers.Count == 0 && Backoffs is null;
 }

@@ -6,10 +6,10 @@ namespace Hyperspace.Libp2p.GossipSub;
 /// <summary>
 /// Splits a stream into uvarint length-prefixed frames. The buffer grows with the bytes received, never with the length that a prefix declares.
 /// </summary>
-internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDisposable
+internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDisposable
 {
-    private const int SmallBuffer = 64 << 10;
-    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(SmallBuffer);
+    private const int InitialBufferSize = 64 << 10;
+    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(InitialBufferSize);
     private int _start;
     private int _end;
 
@@ -19,12 +19,12 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDispos
     {
         while (true)
         {
-            if (TryCut(out var frame))
+            if (TryParseFrame(out var frame))
             {
                 return frame;
             }
 
-            MakeRoom();
+            EnsureBufferSpace();
             var count = await stream.ReadAsync(_buffer.AsMemory(_end), cancellationToken).ConfigureAwait(false);
             if (count == 0)
             {
@@ -37,7 +37,7 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDispos
 
     /// <summary>Reads another frame if one is already buffered. The frame is valid for as long as the previous frame.</summary>
     /// <exception cref="InvalidDataException">The length prefix is invalid or exceeds the limit.</exception>
-    public bool TryRead(out ReadOnlyMemory<byte> frame) => TryCut(out frame);
+    public bool TryRead(out ReadOnlyMemory<byte> frame) => TryParseFrame(out frame);
 
     public void Dispose()
     {
@@ -48,7 +48,7 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDispos
         }
     }
 
-    private bool TryCut(out ReadOnlyMemory<byte> frame)
+    private bool TryParseFrame(out ReadOnlyMemory<byte> frame)
     {
         frame = default;
         switch (Varint.TryRead(_buffer.AsSpan(_start, _end - _start), out var length, out var prefix))
@@ -59,9 +59,9 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDispos
                 return false;
         }
 
-        if (length > (ulong)maxFrame)
+        if (length > (ulong)maxFrameSize)
         {
-            throw new InvalidDataException($"The GossipSub RPC is {length} bytes; the maximum is {maxFrame}.");
+            throw new InvalidDataException($"The GossipSub RPC is {length} bytes; the maximum is {maxFrameSize}.");
         }
 
         if ((ulong)(_end - _start - prefix) < length)
@@ -74,24 +74,24 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDispos
         return true;
     }
 
-    private void MakeRoom()
+    private void EnsureBufferSpace()
     {
         if (_start == _end)
         {
             (_start, _end) = (0, 0);
-            if (_buffer.Length > 2 * SmallBuffer)
+            if (_buffer.Length > 2 * InitialBufferSize)
             {
-                Replace(SmallBuffer);
+                ReplaceBuffer(InitialBufferSize);
             }
         }
         else if (_end == _buffer.Length)
         {
             // Double the buffer if one frame fills more than half of it. Otherwise, moving the frame to the front frees enough space.
-            Replace(_end - _start > _buffer.Length / 2 ? _buffer.Length * 2 : _buffer.Length);
+            ReplaceBuffer(_end - _start > _buffer.Length / 2 ? _buffer.Length * 2 : _buffer.Length);
         }
     }
 
-    private void Replace(int size)
+    private void ReplaceBuffer(int size)
     {
         var next = ArrayPool<byte>.Shared.Rent(size);
         _buffer.AsSpan(_start, _end - _start).CopyTo(next);

@@ -6,11 +6,11 @@ namespace Hyperspace.Libp2p.GossipSub;
 /// </summary>
 internal sealed class SeenCache(long ttlMilliseconds)
 {
-    private readonly long _generation = Math.Max(1, ttlMilliseconds / 2);
+    private readonly long _generationLength = Math.Max(1, ttlMilliseconds / 2);
     private HashSet<MessageKey> _current = [];
     private HashSet<MessageKey> _previous = [];
     private HashSet<MessageKey> _oldest = [];
-    private long? _opened;
+    private long? _generationStart;
 
     /// <summary>The number of cached keys. A key may be counted twice.</summary>
     public int Count => _current.Count + _previous.Count + _oldest.Count;
@@ -22,14 +22,14 @@ internal sealed class SeenCache(long ttlMilliseconds)
     /// <summary>Drops expired generations. Call this about once per second.</summary>
     public void Advance(long now)
     {
-        _opened ??= now;
-        while (now - _opened >= _generation)
+        _generationStart ??= now;
+        while (now - _generationStart >= _generationLength)
         {
-            _opened += _generation;
+            _generationStart += _generationLength;
             (_oldest, _previous, _current) = (_previous, _current, []);
             if (Count == 0)
             {
-                _opened = now;
+                _generationStart = now;
             }
         }
     }

@@ -41,7 +41,7 @@ internal sealed class SignedMessage
     private Author? _author;
     private byte[]? _id;
 
-    private SignedMessage(byte[] buffer, string topic, in Layout layout, MessageIdForm form, Authenticity authenticity, MessageIdFunction? custom = null)
+    private SignedMessage(byte[] buffer, string topic, in Layout layout, MessageIdForm form, Authenticity authenticity, MessageIdFunction? idFunction = null)
     {
         _buffer = buffer;
         Topic = topic;
@@ -56,20 +56,20 @@ internal sealed class SignedMessage
             return;
         }
 
-        if (custom is not null)
+        if (idFunction is not null)
         {
-            _id = custom(From, SequenceNumber, topic, Data.Span);
+            _id = idFunction(From, SequenceNumber, topic, Data.Span);
             if (_id.Length is 0 or > GossipSubLimits.MaxIdLength)
             {
                 throw new InvalidOperationException($"Invalid message id length {_id.Length}: expected 1 to {GossipSubLimits.MaxIdLength} bytes.");
             }
 
-            Key = MessageKey.Of(_id);
+            Key = MessageKey.FromId(_id);
         }
         else
         {
             Span<byte> id = stackalloc byte[AuthorLength + 8];
-            Key = MessageKey.Of(id[..WriteId(id)]);
+            Key = MessageKey.FromId(id[..WriteId(id)]);
         }
     }
 
@@ -125,7 +125,7 @@ internal sealed class SignedMessage
         ReadOnlySpan<byte> data,
         ulong sequenceNumber,
         MessageIdForm form = MessageIdForm.KeyAndSequence,
-        MessageIdFunction? custom = null
+        MessageIdFunction? idFunction = null
     )
     {
         Span<byte> seqno = stackalloc byte[8];
@@ -134,14 +134,14 @@ internal sealed class SignedMessage
         var topicBytes = Encoding.UTF8.GetBytes(topic);
         var buffer = Encode(author.Peer.Bytes.Span, data, true, seqno, topicBytes, unsigned, default, out var layout);
         keys.Sign(buffer.AsSpan(0, layout.SignedLength)).CopyTo(buffer, layout.SignedLength + 2);
-        return new SignedMessage(buffer, topic, layout, form, Authenticity.Valid, custom) { _author = author };
+        return new SignedMessage(buffer, topic, layout, form, Authenticity.Valid, idFunction) { _author = author };
     }
 
     /// <summary>
     /// Parses a message, or returns null if the bytes are not valid protobuf. A message that fails StrictSign's structural checks is returned as
     /// <see cref="Authenticity.Invalid"/>, so that the sender can be penalized.
     /// </summary>
-    public static SignedMessage? Parse(ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength, MessageIdForm form, MessageIdFunction? custom = null)
+    public static SignedMessage? Parse(ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength, MessageIdForm form, MessageIdFunction? idFunction = null)
     {
         ReadOnlySpan<byte> from = default,
             data = default,
@@ -156,7 +156,7 @@ internal sealed class SignedMessage
             seqnoStart = 0,
             signedLength = 0;
         var reader = new WireReader(encoded);
-        while (reader.Next(out var field, out var type, out _, out var bytes))
+        while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
             canonical &= field > last && field <= 6 && type == WireReader.LengthDelimited;
             last = field;
@@ -191,7 +191,7 @@ internal sealed class SignedMessage
             }
         }
 
-        if (reader.Malformed)
+        if (reader.IsMalformed)
         {
             return null;
         }
@@ -213,7 +213,7 @@ internal sealed class SignedMessage
             return new SignedMessage([], name, default, form, Authenticity.Invalid);
         }
 
-        if (canonical && reader.Minimal)
+        if (canonical && reader.IsMinimal)
         {
             var buffer = new byte[SignPrefix.Length + encoded.Length];
             SignPrefix.CopyTo(buffer);
@@ -225,13 +225,13 @@ internal sealed class SignedMessage
                 new Layout(seqnoStart + offset, dataStart + offset, data.Length, signedLength + offset),
                 form,
                 Authenticity.Unchecked,
-                custom
+                idFunction
             );
         }
 
         // Fields are out of order, repeated or unknown. The signature covers the canonical encoding, so only that encoding is forwarded.
         var rewritten = Encode(from, data, hasData, seqno, topic, signature, key, out var layout);
-        return new SignedMessage(rewritten, name, layout, form, Authenticity.Unchecked, custom);
+        return new SignedMessage(rewritten, name, layout, form, Authenticity.Unchecked, idFunction);
     }
 
     /// <summary>Verifies the signature on the first call and caches the result.</summary>
@@ -272,20 +272,20 @@ internal sealed class SignedMessage
         var buffer = new byte[signedLength + SizeOf(signature) + (key.IsEmpty ? 0 : SizeOf(key))];
         SignPrefix.CopyTo(buffer);
         var at = SignPrefix.Length;
-        Put(buffer, ref at, 1, from);
+        WriteField(buffer, ref at, 1, from);
         if (hasData)
         {
-            Put(buffer, ref at, 2, data);
+            WriteField(buffer, ref at, 2, data);
         }
 
         var dataStart = at - data.Length;
-        Put(buffer, ref at, 3, seqno);
+        WriteField(buffer, ref at, 3, seqno);
         var seqnoStart = at - seqno.Length;
-        Put(buffer, ref at, 4, topic);
-        Put(buffer, ref at, 5, signature);
+        WriteField(buffer, ref at, 4, topic);
+        WriteField(buffer, ref at, 5, signature);
         if (!key.IsEmpty)
         {
-            Put(buffer, ref at, 6, key);
+            WriteField(buffer, ref at, 6, key);
         }
 
         layout = new Layout(seqnoStart, dataStart, data.Length, signedLength);
@@ -294,7 +294,7 @@ internal sealed class SignedMessage
 
     private static int SizeOf(ReadOnlySpan<byte> value) => 1 + Varint.SizeOf((ulong)value.Length) + value.Length;
 
-    private static void Put(byte[] buffer, ref int at, int field, ReadOnlySpan<byte> value)
+    private static void WriteField(byte[] buffer, ref int at, int field, ReadOnlySpan<byte> value)
     {
         buffer[at++] = (byte)((field << 3) | WireReader.LengthDelimited);
         at += Varint.Write(buffer.AsSpan(at), (ulong)value.Length);

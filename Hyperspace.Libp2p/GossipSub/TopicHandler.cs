@@ -8,25 +8,25 @@ namespace Hyperspace.Libp2p.GossipSub;
 internal sealed class TopicHandler : IDisposable
 {
     private readonly Channel<PubSubMessage> _queue;
-    private readonly Action<TopicHandler> _left;
+    private readonly Action<TopicHandler> _onDisposed;
     private readonly Action<PubSubMessage> _handler;
     private readonly ILogger? _logger;
     private int _disposed;
 
-    public TopicHandler(string topic, Action<PubSubMessage> handler, int capacity, ILogger? logger, Action<TopicHandler> left)
+    public TopicHandler(string topic, Action<PubSubMessage> handler, int capacity, ILogger? logger, Action<TopicHandler> onDisposed)
     {
         Topic = topic;
         _handler = handler;
         _logger = logger;
-        _left = left;
+        _onDisposed = onDisposed;
         _queue = Channel.CreateBounded<PubSubMessage>(new BoundedChannelOptions(capacity) { SingleReader = true });
-        Pump = Task.Run(PumpAsync);
+        Completion = Task.Run(PumpAsync);
     }
 
     public string Topic { get; }
 
     /// <summary>A task that completes after <see cref="Dispose"/> is called and the handler has returned.</summary>
-    public Task Pump { get; }
+    public Task Completion { get; }
 
     /// <summary>Queues a message, waiting up to <paramref name="timeout"/> if the queue is full. Returns false if the message was dropped.</summary>
     public async ValueTask<bool> OfferAsync(PubSubMessage message, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
@@ -37,10 +37,10 @@ internal sealed class TopicHandler : IDisposable
         }
 
         using var expiry = new CancellationTokenSource(timeout, time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(expiry.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(expiry.Token, cancellationToken);
         try
         {
-            await _queue.Writer.WriteAsync(message, both.Token).ConfigureAwait(false);
+            await _queue.Writer.WriteAsync(message, linked.Token).ConfigureAwait(false);
             return true;
         }
         catch (ChannelClosedException)
@@ -59,7 +59,7 @@ internal sealed class TopicHandler : IDisposable
         if (Interlocked.Exchange(ref _disposed, 1) == 0)
         {
             _queue.Writer.TryComplete();
-            _left(this);
+            _onDisposed(this);
         }
     }
 

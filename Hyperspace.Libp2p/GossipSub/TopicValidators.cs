@@ -7,52 +7,52 @@ namespace Hyperspace.Libp2p.GossipSub;
 /// <summary>The topic validators, keyed by topic prefix. The longest matching prefix applies. This type is thread-safe.</summary>
 internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeProvider time, ILogger? logger)
 {
-    private readonly SemaphoreSlim _room = new(maxConcurrent);
+    private readonly SemaphoreSlim _slots = new(maxConcurrent);
     private ImmutableArray<Entry> _entries = [];
 
     /// <summary>Sets the validator for a prefix, replacing any existing validator.</summary>
-    public void Set(string prefix, TopicValidator? quick, AsyncTopicValidator? slow) =>
+    public void Set(string prefix, TopicValidator? syncValidator, AsyncTopicValidator? asyncValidator) =>
         ImmutableInterlocked.Update(
             ref _entries,
             static (entries, added) => [.. entries.Where(e => e.Prefix != added.Prefix).Append(added).OrderByDescending(static e => e.Prefix.Length)],
-            new Entry(prefix, quick, slow)
+            new Entry(prefix, syncValidator, asyncValidator)
         );
 
     /// <summary>Returns whether a validator applies to the topic.</summary>
-    public bool Covers(string topic) => Find(topic) is not null;
+    public bool HasValidator(string topic) => Find(topic) is not null;
 
-    /// <summary>Runs the topic's synchronous validator. Returns null if the validator is asynchronous and requires <see cref="JudgeAsync"/>.</summary>
-    public Validation? Judge(PubSubMessage message)
+    /// <summary>Runs the topic's synchronous validator. Returns null if the validator is asynchronous and requires <see cref="ValidateAsync"/>.</summary>
+    public Validation? ValidateInline(PubSubMessage message)
     {
         var entry = Find(message.Topic);
-        if (entry?.Slow is not null)
+        if (entry?.AsyncValidator is not null)
         {
             return null;
         }
 
         try
         {
-            return entry?.Quick?.Invoke(message) ?? Validation.Accept;
+            return entry?.SyncValidator?.Invoke(message) ?? Validation.Accept;
         }
         catch (Exception e)
         {
-            return Failed(message, e);
+            return OnValidatorFailed(message, e);
         }
     }
 
     /// <summary>Waits for a free asynchronous validation slot.</summary>
-    public Task RoomAsync(CancellationToken cancellationToken) => _room.WaitAsync(cancellationToken);
+    public Task AcquireSlotAsync(CancellationToken cancellationToken) => _slots.WaitAsync(cancellationToken);
 
     /// <summary>
-    /// Runs the topic's validator in a slot acquired with <see cref="RoomAsync"/>. Returns <see cref="Validation.Ignore"/> on timeout. The slot is released
+    /// Runs the topic's validator in a slot acquired with <see cref="AcquireSlotAsync"/>. Returns <see cref="Validation.Ignore"/> on timeout. The slot is released
     /// only when the validator finishes, so validators that ignore cancellation cannot accumulate.
     /// </summary>
-    public async Task<Validation> JudgeAsync(PubSubMessage message, CancellationToken cancellationToken)
+    public async Task<Validation> ValidateAsync(PubSubMessage message, CancellationToken cancellationToken)
     {
-        var judging = RunAsync(message, cancellationToken);
+        var validation = RunAsync(message, cancellationToken);
         try
         {
-            return await judging.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(false);
+            return await validation.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -63,32 +63,32 @@ internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeP
 
     private async Task<Validation> RunAsync(PubSubMessage message, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        using var timer = new CancellationTokenSource(timeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellationToken);
         try
         {
             return Find(message.Topic) switch
             {
-                { Slow: { } slow } => await slow(message, either.Token).ConfigureAwait(false),
-                { Quick: { } quick } => quick(message),
+                { AsyncValidator: { } asyncValidator } => await asyncValidator(message, linked.Token).ConfigureAwait(false),
+                { SyncValidator: { } syncValidator } => syncValidator(message),
                 _ => Validation.Accept,
             };
         }
-        catch (OperationCanceledException) when (either.IsCancellationRequested)
+        catch (OperationCanceledException) when (linked.IsCancellationRequested)
         {
             return Validation.Ignore;
         }
         catch (Exception e)
         {
-            return Failed(message, e);
+            return OnValidatorFailed(message, e);
         }
         finally
         {
-            _room.Release();
+            _slots.Release();
         }
     }
 
-    private Validation Failed(PubSubMessage message, Exception e)
+    private Validation OnValidatorFailed(PubSubMessage message, Exception e)
     {
         // A validator exception is not evidence against the message or its sender.
         logger?.LogError(e, "Validator for topic {Topic} failed. The message was dropped.", message.Topic);
@@ -108,5 +108,5 @@ internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeP
         return null;
     }
 
-    private sealed record Entry(string Prefix, TopicValidator? Quick, AsyncTopicValidator? Slow);
+    private sealed record Entry(string Prefix, TopicValidator? SyncValidator, AsyncTopicValidator? AsyncValidator);
 }

@@ -10,10 +10,10 @@ internal ref struct WireReader(ReadOnlySpan<byte> source)
     private int _position;
 
     /// <summary>Whether the bytes are not a valid protobuf message. If true, discard all fields read so far.</summary>
-    public bool Malformed { get; private set; }
+    public bool IsMalformed { get; private set; }
 
     /// <summary>Whether every varint read so far was minimally encoded, as a standard encoder would write it.</summary>
-    public bool Minimal { get; private set; } = true;
+    public bool IsMinimal { get; private set; } = true;
 
     /// <summary>The offset of the most recent length-delimited value.</summary>
     public int ValueStart { get; private set; }
@@ -22,17 +22,17 @@ internal ref struct WireReader(ReadOnlySpan<byte> source)
     public int FieldStart { get; private set; }
 
     /// <summary>Reads the next field. Returns false at the end of the message or if the bytes are malformed.</summary>
-    public bool Next(out int field, out int type, out ulong value, out ReadOnlySpan<byte> bytes)
+    public bool TryReadField(out int field, out int type, out ulong value, out ReadOnlySpan<byte> bytes)
     {
         bytes = default;
         (field, type, value) = (0, 0, 0);
-        if (Malformed || _position == _source.Length)
+        if (IsMalformed || _position == _source.Length)
         {
             return false;
         }
 
         FieldStart = _position;
-        if (!Varint(out var tag) || tag >> 3 is 0 or > 0x1fffffff)
+        if (!TryReadVarint(out var tag) || tag >> 3 is 0 or > 0x1fffffff)
         {
             return Fail();
         }
@@ -42,8 +42,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> source)
         switch (type)
         {
             case VarintType:
-                return Varint(out value) || Fail();
-            case LengthDelimited when Varint(out var length) && length <= (ulong)(_source.Length - _position):
+                return TryReadVarint(out value) || Fail();
+            case LengthDelimited when TryReadVarint(out var length) && length <= (ulong)(_source.Length - _position):
                 ValueStart = _position;
                 bytes = _source.Slice(_position, (int)length);
                 _position += (int)length;
@@ -68,7 +68,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> source)
         return true;
     }
 
-    private bool Varint(out ulong value)
+    private bool TryReadVarint(out ulong value)
     {
         value = 0;
         for (var shift = 0; shift < 70 && _position < _source.Length; shift += 7)
@@ -77,7 +77,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> source)
             value |= (ulong)(b & 0x7f) << shift;
             if (b < 0x80)
             {
-                Minimal &= b != 0 || shift == 0;
+                IsMinimal &= b != 0 || shift == 0;
                 return true;
             }
         }
@@ -87,7 +87,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> source)
 
     private bool Fail()
     {
-        Malformed = true;
+        IsMalformed = true;
         return false;
     }
 }

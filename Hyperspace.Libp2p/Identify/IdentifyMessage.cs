@@ -28,7 +28,7 @@ internal sealed record IdentifyMessage(
     private const int MaxRecordLength = 8192;
     private const string ProtocolVersion = "ipfs/0.1.0";
     private const int MaxTextLength = 256;
-    private static readonly RecordEnvelope RecordSeal = new("libp2p-peer-record", new byte[] { 0x03, 0x01 });
+    private static readonly RecordEnvelope PeerRecordEnvelope = new("libp2p-peer-record", new byte[] { 0x03, 0x01 });
 
     /// <summary>The sender's signed peer record as received (an envelope), or null if it is absent, invalid or too large.</summary>
     public byte[]? SealedRecord { get; init; }
@@ -41,7 +41,7 @@ internal sealed record IdentifyMessage(
             PublicKey = ByteString.CopyFrom(keys.PublicKey.ToProtobuf()),
             ProtocolVersion = ProtocolVersion,
             AgentVersion = AgentVersion ?? "",
-            SignedPeerRecord = ByteString.CopyFrom(Sign(keys)),
+            SignedPeerRecord = ByteString.CopyFrom(SignPeerRecord(keys)),
         };
         message.ListenAddrs.AddRange(ListenAddresses.Select(a => ByteString.CopyFrom(a.Bytes.Span)));
         message.Protocols.AddRange(Protocols);
@@ -72,11 +72,11 @@ internal sealed record IdentifyMessage(
             throw new IdentifyException("Invalid Identify message: the public key does not match the sender's peer id.");
         }
 
-        var record = message.HasSignedPeerRecord ? Open(message.SignedPeerRecord.Span, sender) : null;
+        var record = message.HasSignedPeerRecord ? OpenPeerRecord(message.SignedPeerRecord.Span, sender) : null;
         var addresses = record is null ? message.ListenAddrs : record.Addresses.Select(a => a.Multiaddr);
         return new IdentifyMessage(
-            [.. addresses.Take(SwitchLimits.IdentifyAddresses).Select(ReadAddress).OfType<Multiaddr>()],
-            [.. message.Protocols.Where(p => p.Length is > 0 and <= MaxTextLength).Distinct().Take(SwitchLimits.IdentifyProtocols)],
+            [.. addresses.Take(SwitchLimits.MaxIdentifyAddresses).Select(ReadAddress).OfType<Multiaddr>()],
+            [.. message.Protocols.Where(p => p.Length is > 0 and <= MaxTextLength).Distinct().Take(SwitchLimits.MaxIdentifyProtocols)],
             message.HasObservedAddr ? ReadAddress(message.ObservedAddr) : null,
             message.HasAgentVersion ? message.AgentVersion[..Math.Min(MaxTextLength, message.AgentVersion.Length)] : null,
             record?.Seq
@@ -88,8 +88,8 @@ internal sealed record IdentifyMessage(
 
     /// <summary>Returns the addresses in a signed peer record, or null unless <paramref name="peer"/> is both its signer and its subject.</summary>
     public static IReadOnlyList<Multiaddr>? ReadRecord(ReadOnlySpan<byte> envelope, PeerId peer) =>
-        Open(envelope, peer) is { } record
-            ? [.. record.Addresses.Take(SwitchLimits.IdentifyAddresses).Select(a => ReadAddress(a.Multiaddr)).OfType<Multiaddr>()]
+        OpenPeerRecord(envelope, peer) is { } record
+            ? [.. record.Addresses.Take(SwitchLimits.MaxIdentifyAddresses).Select(a => ReadAddress(a.Multiaddr)).OfType<Multiaddr>()]
             : null;
 
     private static Multiaddr? ReadAddress(ByteString bytes)
@@ -104,9 +104,9 @@ internal sealed record IdentifyMessage(
         }
     }
 
-    private static SignedRecord? Open(ReadOnlySpan<byte> bytes, PeerId sender)
+    private static SignedRecord? OpenPeerRecord(ReadOnlySpan<byte> bytes, PeerId sender)
     {
-        if (!RecordSeal.TryOpen(bytes, sender, out var payload))
+        if (!PeerRecordEnvelope.TryOpen(bytes, sender, out var payload))
         {
             return null;
         }
@@ -123,10 +123,10 @@ internal sealed record IdentifyMessage(
         }
     }
 
-    private byte[] Sign(KeyPair keys)
+    private byte[] SignPeerRecord(KeyPair keys)
     {
         var record = new SignedRecord { PeerId = ByteString.CopyFrom(keys.PeerId.Bytes.Span), Seq = RecordSequence ?? 0 };
         record.Addresses.AddRange(ListenAddresses.Select(a => new SignedRecord.Types.AddressInfo { Multiaddr = ByteString.CopyFrom(a.Bytes.Span) }));
-        return RecordSeal.Seal(keys, record.ToByteArray());
+        return PeerRecordEnvelope.Seal(keys, record.ToByteArray());
     }
 }

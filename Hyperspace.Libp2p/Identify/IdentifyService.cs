@@ -14,7 +14,7 @@ namespace Hyperspace.Libp2p.Identify;
 /// <param name="time">The time provider that seeds the signed peer record's sequence number.</param>
 /// <param name="listenAddresses">Returns this peer's current listen addresses.</param>
 /// <param name="protocols">Returns the protocols that this peer currently supports.</param>
-/// <param name="learnt">Called with each Identify message received on a connection.</param>
+/// <param name="onIdentified">Called with each Identify message received on a connection.</param>
 /// <param name="logger">The logger.</param>
 internal sealed class IdentifyService(
     KeyPair keys,
@@ -22,7 +22,7 @@ internal sealed class IdentifyService(
     TimeProvider time,
     Func<IReadOnlyList<Multiaddr>> listenAddresses,
     Func<IReadOnlyList<string>> protocols,
-    Action<PeerConnection, IdentifyMessage> learnt,
+    Action<PeerConnection, IdentifyMessage> onIdentified,
     ILogger logger
 )
 {
@@ -32,8 +32,8 @@ internal sealed class IdentifyService(
     /// <summary>The Identify push protocol id.</summary>
     public const string PushProtocol = "/ipfs/id/push/1.0.0";
 
-    private static readonly string[] Ask = [Protocol];
-    private static readonly string[] Push = [PushProtocol];
+    private static readonly string[] IdentifyProtocolIds = [Protocol];
+    private static readonly string[] PushProtocolIds = [PushProtocol];
     private ulong _sequence;
 
     /// <summary>Requests the remote peer's Identify message. Returns false if the request fails.</summary>
@@ -41,9 +41,9 @@ internal sealed class IdentifyService(
     {
         try
         {
-            await using var stream = await connection.OpenAsync(Ask, cancellationToken).ConfigureAwait(false);
+            await using var stream = await connection.OpenAsync(IdentifyProtocolIds, cancellationToken).ConfigureAwait(false);
             await stream.CloseWriteAsync(cancellationToken).ConfigureAwait(false);
-            await LearnAsync(stream, cancellationToken).ConfigureAwait(false);
+            await ReceiveAsync(stream, cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
@@ -56,20 +56,20 @@ internal sealed class IdentifyService(
     /// <summary>Responds to an Identify request.</summary>
     public async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
-        await stream.WriteMessageAsync(Message(((PeerStream)stream).Connection), cancellationToken).ConfigureAwait(false);
+        await stream.WriteMessageAsync(CreateMessage(((PeerStream)stream).Connection), cancellationToken).ConfigureAwait(false);
         await stream.CloseWriteAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Handles an inbound Identify push.</summary>
-    public Task ServePushAsync(IPeerStream stream, CancellationToken cancellationToken) => LearnAsync((PeerStream)stream, cancellationToken);
+    public Task ServePushAsync(IPeerStream stream, CancellationToken cancellationToken) => ReceiveAsync((PeerStream)stream, cancellationToken);
 
     /// <summary>Pushes this peer's current Identify message over a connection.</summary>
     public async Task PushAsync(PeerConnection connection, CancellationToken cancellationToken)
     {
         try
         {
-            await using var stream = await connection.OpenAsync(Push, cancellationToken).ConfigureAwait(false);
-            await stream.WriteMessageAsync(Message(connection), cancellationToken).ConfigureAwait(false);
+            await using var stream = await connection.OpenAsync(PushProtocolIds, cancellationToken).ConfigureAwait(false);
+            await stream.WriteMessageAsync(CreateMessage(connection), cancellationToken).ConfigureAwait(false);
             await stream.CloseWriteAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
@@ -78,7 +78,7 @@ internal sealed class IdentifyService(
         }
     }
 
-    private byte[] Message(PeerConnection connection)
+    private byte[] CreateMessage(PeerConnection connection)
     {
         // The sequence number is based on the clock, so it also increases across restarts.
         var sequence = Math.Max((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), Volatile.Read(ref _sequence) + 1);
@@ -86,10 +86,10 @@ internal sealed class IdentifyService(
         return new IdentifyMessage(listenAddresses(), protocols(), connection.RemoteAddress, agentVersion, sequence).Encode(keys);
     }
 
-    private async Task LearnAsync(PeerStream stream, CancellationToken cancellationToken)
+    private async Task ReceiveAsync(PeerStream stream, CancellationToken cancellationToken)
     {
-        var bytes = await stream.ReadMessageAsync(SwitchLimits.IdentifyBytes, cancellationToken).ConfigureAwait(false)
+        var bytes = await stream.ReadMessageAsync(SwitchLimits.MaxIdentifyBytes, cancellationToken).ConfigureAwait(false)
             ?? throw new IdentifyException("The remote peer closed the Identify stream without sending a message.");
-        learnt(stream.Connection, IdentifyMessage.Decode(bytes, stream.RemotePeer));
+        onIdentified(stream.Connection, IdentifyMessage.Decode(bytes, stream.RemotePeer));
     }
 }

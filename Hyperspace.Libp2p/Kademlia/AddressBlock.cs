@@ -13,7 +13,7 @@ namespace Hyperspace.Libp2p.Kademlia;
 internal readonly record struct AddressBlock(uint Prefix, int Family)
 {
     /// <summary>Returns the block of a connection's remote address, or null if the address is loopback, private or link-local.</summary>
-    public static AddressBlock? Of(IPAddress ip)
+    public static AddressBlock? From(IPAddress ip)
     {
         ip = ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip;
         if (IPAddress.IsLoopback(ip))

@@ -13,7 +13,7 @@ internal readonly record struct DhtKey(ulong A, ulong B, ulong C, ulong D) : ICo
     public const int Bits = 256;
 
     /// <summary>Returns the DHT key of a record key, provider key or peer id multihash, which is its SHA-256 (libp2p/specs kad-dht).</summary>
-    public static DhtKey Of(ReadOnlySpan<byte> bytes)
+    public static DhtKey From(ReadOnlySpan<byte> bytes)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         SHA256.HashData(bytes, hash);
@@ -26,7 +26,7 @@ internal readonly record struct DhtKey(ulong A, ulong B, ulong C, ulong D) : ICo
     }
 
     /// <summary>Returns the DHT key of a peer.</summary>
-    public static DhtKey Of(PeerId peer) => peer.DhtPoint;
+    public static DhtKey From(PeerId peer) => peer.DhtPoint;
 
     /// <summary>Returns the XOR distance to another key.</summary>
     public DhtKey DistanceTo(DhtKey other) => new(A ^ other.A, B ^ other.B, C ^ other.C, D ^ other.D);

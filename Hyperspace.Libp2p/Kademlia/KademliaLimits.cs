@@ -28,22 +28,22 @@ public static class KademliaLimits
     public const int MaxPeersPerIpGroup = 3;
 
     /// <summary>The maximum number of peers from one IPv4 /16 or IPv6 /32 in one routing table bucket.</summary>
-    public const int MaxPeersPerIpGroupAndBucket = 2;
+    public const int MaxPeersPerIpGroupPerBucket = 2;
 
     /// <summary>The number of invalid records that a peer may return before it is banned. An honest peer may have accepted a few invalid records.</summary>
-    public const int ToleratedOffences = 4;
+    public const int MaxOffenses = 4;
 
     /// <summary>
     /// The maximum number of requests served per peer per minute, which is also the burst size. This is many times the rate that queries need. A request over
     /// the limit resets its stream.
     /// </summary>
-    public const int RequestsPerMinuteAndPeer = 6000;
+    public const int RequestsPerMinutePerPeer = 6000;
 
     /// <summary>
     /// The maximum number of records and provider announcements processed per peer per minute, which is also the burst size. Each may require a signature
     /// check.
     /// </summary>
-    public const int WritesPerMinuteAndPeer = 1200;
+    public const int WritesPerMinutePerPeer = 1200;
 
     /// <summary>The maximum message size, in bytes. Large enough for a record and 20 peers with their addresses.</summary>
     public const int MaxMessageBytes = 512 * 1024;
@@ -84,7 +84,7 @@ public static class KademliaLimits
     public const int MaxInboundStreamsPerPeer = 32;
 
     /// <summary>The maximum number of peers tracked by the rate limiter. At the limit, requests from untracked peers are rejected.</summary>
-    public const int MaxRatedPeers = 16 * 1024;
+    public const int MaxRateLimitedPeers = 16 * 1024;
 
     /// <summary>The maximum number of peers whose offenses are tracked. The peer whose latest offense is oldest is evicted first.</summary>
     public const int MaxOffenders = 1024;

@@ -6,18 +6,18 @@ namespace Hyperspace.Libp2p.Kademlia;
 internal sealed record LookupReply(PeerId Peer, Wire.Message Message, IReadOnlyList<PeerId> Closer);
 
 /// <summary>The result of a lookup.</summary>
-internal sealed record LookupResult(IReadOnlyList<PeerId> Closest, QueryEnd End, int Requests, int Hops);
+internal sealed record LookupResult(IReadOnlyList<PeerId> Closest, QueryEndReason End, int Requests, int Hops);
 
 /// <summary>
 /// Runs one <see cref="KademliaQuery"/>. Executes the query's effects as requests, and feeds responses and timer ticks back as events. The query and all
 /// callbacks run in a single loop.
 /// </summary>
 /// <param name="query">The query, not yet started.</param>
-/// <param name="ask">
+/// <param name="sendRequest">
 /// Sends the request to a peer and returns the response, or null if there is no valid response. The token is canceled when the query abandons the peer.
 /// </param>
 /// <param name="time">The time provider.</param>
-internal sealed class KademliaLookup(KademliaQuery query, Func<PeerId, CancellationToken, Task<LookupReply?>> ask, TimeProvider time)
+internal sealed class KademliaLookup(KademliaQuery query, Func<PeerId, CancellationToken, Task<LookupReply?>> sendRequest, TimeProvider time)
 {
     // The query bounds this channel: one response per request, plus single-shot timers.
     private readonly Channel<(QueryEvent Event, LookupReply? Reply)> _events = Channel.CreateUnbounded<(QueryEvent, LookupReply?)>(
@@ -32,14 +32,14 @@ internal sealed class KademliaLookup(KademliaQuery query, Func<PeerId, Cancellat
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     public async Task<LookupResult> RunAsync(IEnumerable<PeerId> seeds, Action<LookupReply>? onReply, CancellationToken cancellationToken)
     {
-        using var all = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var lookupCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var ticks = time.CreateTimer(
             _ => _events.Writer.TryWrite((new QueryEvent.Tick(), null)),
             null,
             Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan
         );
-        var waiting = new Dictionary<PeerId, CancellationTokenSource>();
+        var inFlight = new Dictionary<PeerId, CancellationTokenSource>();
         try
         {
             var effects = query.Start(seeds, time.GetUtcNow());
@@ -49,15 +49,15 @@ internal sealed class KademliaLookup(KademliaQuery query, Func<PeerId, Cancellat
                 {
                     switch (effect)
                     {
-                        case QueryEffect.Ask(var peer):
-                            waiting[peer] = CancellationTokenSource.CreateLinkedTokenSource(all.Token);
-                            _ = AskAsync(peer, waiting[peer].Token);
+                        case QueryEffect.SendRequest(var peer):
+                            inFlight[peer] = CancellationTokenSource.CreateLinkedTokenSource(lookupCancellation.Token);
+                            _ = QueryPeerAsync(peer, inFlight[peer].Token);
                             break;
-                        case QueryEffect.GiveUp(var peer):
-                            await waiting[peer].CancelAsync().ConfigureAwait(false);
+                        case QueryEffect.CancelRequest(var peer):
+                            await inFlight[peer].CancelAsync().ConfigureAwait(false);
                             break;
-                        case QueryEffect.Finished(var why):
-                            return new LookupResult(query.Closest, why, query.Requests, query.Hops);
+                        case QueryEffect.Finished(var reason):
+                            return new LookupResult(query.Closest, reason, query.Requests, query.Hops);
                     }
                 }
 
@@ -74,9 +74,9 @@ internal sealed class KademliaLookup(KademliaQuery query, Func<PeerId, Cancellat
         }
         finally
         {
-            await all.CancelAsync().ConfigureAwait(false);
+            await lookupCancellation.CancelAsync().ConfigureAwait(false);
             _timeout?.Dispose();
-            foreach (var source in waiting.Values)
+            foreach (var source in inFlight.Values)
             {
                 source.Dispose();
             }
@@ -89,13 +89,13 @@ internal sealed class KademliaLookup(KademliaQuery query, Func<PeerId, Cancellat
     /// <summary>Stops the lookup after a timeout, unless it finishes earlier. Only the first call has an effect. Call this from the reply callback.</summary>
     public void StopAfter(TimeSpan timeout) => _timeout ??= time.CreateTimer(_ => Stop(), null, timeout, Timeout.InfiniteTimeSpan);
 
-    private async Task AskAsync(PeerId peer, CancellationToken cancellationToken)
+    private async Task QueryPeerAsync(PeerId peer, CancellationToken cancellationToken)
     {
         try
         {
             // Run outside the loop, because opening a stream may do significant work before it first yields.
-            var reply = await Task.Run(() => ask(peer, cancellationToken), cancellationToken).ConfigureAwait(false);
-            QueryEvent e = reply is null ? new QueryEvent.Failed(peer) : new QueryEvent.Answered(peer, reply.Closer);
+            var reply = await Task.Run(() => sendRequest(peer, cancellationToken), cancellationToken).ConfigureAwait(false);
+            QueryEvent e = reply is null ? new QueryEvent.Failed(peer) : new QueryEvent.Responded(peer, reply.Closer);
             _events.Writer.TryWrite((e, reply));
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

@@ -52,16 +52,16 @@ internal sealed class KademliaMaintenance(
         AnnounceAsync(new Announcement(key.ToArray(), IsRecord: true), cancellationToken);
 
     /// <summary>Stops republishing a key.</summary>
-    public void Forget(ReadOnlyMemory<byte> key)
+    public void StopAnnouncing(ReadOnlyMemory<byte> key)
     {
         lock (_gate)
         {
-            _announcements.Remove(DhtKey.Of(key.Span));
+            _announcements.Remove(DhtKey.From(key.Span));
         }
     }
 
     /// <summary>Puts a record, in the background, to peers that store an outdated version (entry correction).</summary>
-    public void Correct(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, IReadOnlyList<PeerId> stale)
+    public void UpdateStalePeers(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, IReadOnlyList<PeerId> stale)
     {
         if (stale.Count > 0)
         {
@@ -107,13 +107,13 @@ internal sealed class KademliaMaintenance(
             .ForEachAsync(saved, new ParallelOptions { MaxDegreeOfParallelism = options.Alpha, CancellationToken = _stopping }, async (peer, token) =>
             {
                 // Trigger a refresh after the first peer is verified, and again after the last.
-                if (await node.VerifyAsync(peer, token).ConfigureAwait(false) && node.Locked(s => s.Table.Count) == 1)
+                if (await node.VerifyAsync(peer, token).ConfigureAwait(false) && node.WithLock(s => s.Table.Count) == 1)
                 {
                     Wake();
                 }
             })
             .ConfigureAwait(false);
-        if (node.Locked(s => s.Table.Count) > 1)
+        if (node.WithLock(s => s.Table.Count) > 1)
         {
             Wake();
         }
@@ -122,7 +122,7 @@ internal sealed class KademliaMaintenance(
     /// <summary>Saves the routing table unless it is empty. A peer that lost all its contacts needs the previously saved peers to reconnect.</summary>
     public async Task SaveAsync()
     {
-        if (store is null || node.Known(RoutingTableSnapshot.MaxPeers) is not { Count: > 0 } peers)
+        if (store is null || node.GetKnownPeers(RoutingTableSnapshot.MaxPeers) is not { Count: > 0 } peers)
         {
             return;
         }
@@ -139,13 +139,13 @@ internal sealed class KademliaMaintenance(
 
     private async Task RefreshAsync(bool periodic)
     {
-        node.Locked(s => s.Expire(time.GetUtcNow()));
-        foreach (var peer in node.Seeds(node.Self.Bytes.Span))
+        node.WithLock(s => s.Expire(time.GetUtcNow()));
+        foreach (var peer in node.GetSeedPeers(node.Self.Bytes.Span))
         {
-            node.Seen(peer);
+            node.MarkSeen(peer);
         }
 
-        await node.ClosestAsync(node.Self.Bytes, _stopping).ConfigureAwait(false);
+        await node.GetClosestPeersAsync(node.Self.Bytes, _stopping).ConfigureAwait(false);
         if (!periodic)
         {
             return;
@@ -153,32 +153,32 @@ internal sealed class KademliaMaintenance(
 
         await node.ProbeStaleAsync().ConfigureAwait(false);
 
-        foreach (var bucket in node.Locked(s => s.Table.OccupiedBuckets.TakeWhile(b => b <= MaxRefreshedPrefix).ToList()))
+        foreach (var bucket in node.WithLock(s => s.Table.OccupiedBuckets.TakeWhile(b => b <= MaxRefreshedPrefix).ToList()))
         {
-            await node.ClosestAsync(KeyInBucket(bucket), _stopping).ConfigureAwait(false);
+            await node.GetClosestPeersAsync(CreateRandomKeyInBucket(bucket), _stopping).ConfigureAwait(false);
         }
     }
 
     // The key has the form of a peer id, because other implementations may parse the lookup target as one.
-    private byte[] KeyInBucket(int prefix)
+    private byte[] CreateRandomKeyInBucket(int prefix)
     {
-        var self = DhtKey.Of(node.Self);
+        var self = DhtKey.From(node.Self);
         var key = node.Self.Bytes.ToArray();
         do
         {
             random.NextBytes(key.AsSpan(^SHA256.HashSizeInBytes));
-        } while (self.CommonPrefixLength(DhtKey.Of(key)) != prefix);
+        } while (self.CommonPrefixLength(DhtKey.From(key)) != prefix);
 
         return key;
     }
 
     private async Task AnnounceDueAsync()
     {
-        var reachable = Math.Min(options.K, node.Locked(s => s.Table.Count));
+        var reachable = Math.Min(options.K, node.WithLock(s => s.Table.Count));
         List<Announcement> due;
         lock (_gate)
         {
-            due = [.. _announcements.Values.Where(a => a.Takers < reachable || time.GetUtcNow() - a.At >= options.RepublishInterval)];
+            due = [.. _announcements.Values.Where(a => a.AcceptedCount < reachable || time.GetUtcNow() - a.AnnouncedAt >= options.RepublishInterval)];
         }
 
         foreach (var announcement in due)
@@ -189,10 +189,10 @@ internal sealed class KademliaMaintenance(
 
     private Task<int> AnnounceAsync(Announcement announcement, CancellationToken cancellationToken)
     {
-        announcement.At = time.GetUtcNow();
+        announcement.AnnouncedAt = time.GetUtcNow();
         lock (_gate)
         {
-            _announcements[DhtKey.Of(announcement.Key)] = announcement;
+            _announcements[DhtKey.From(announcement.Key)] = announcement;
         }
 
         return SendAsync(announcement, cancellationToken);
@@ -200,24 +200,24 @@ internal sealed class KademliaMaintenance(
 
     private async Task<int> SendAsync(Announcement announcement, CancellationToken cancellationToken)
     {
-        var closest = await node.ClosestAsync(announcement.Key, cancellationToken).ConfigureAwait(false);
-        announcement.At = time.GetUtcNow();
-        announcement.Takers = announcement.IsRecord
-            ? await PutHeldAsync(announcement.Key, closest, cancellationToken).ConfigureAwait(false)
+        var closest = await node.GetClosestPeersAsync(announcement.Key, cancellationToken).ConfigureAwait(false);
+        announcement.AnnouncedAt = time.GetUtcNow();
+        announcement.AcceptedCount = announcement.IsRecord
+            ? await PutStoredAsync(announcement.Key, closest, cancellationToken).ConfigureAwait(false)
             : await ProvideAsync(announcement.Key, closest, cancellationToken).ConfigureAwait(false);
-        return announcement.Takers;
+        return announcement.AcceptedCount;
     }
 
     private async Task<int> ProvideAsync(byte[] multihash, IReadOnlyList<PeerId> peers, CancellationToken cancellationToken)
     {
-        var message = KademliaMessages.AddProvider(multihash, new PeerAddresses(node.Self, node.AddressesOf(node.Self)));
-        var taken = await Task.WhenAll(peers.Select(p => node.SendAsync(p, message, cancellationToken))).ConfigureAwait(false);
-        return taken.Count(t => t);
+        var message = KademliaMessages.AddProvider(multihash, new PeerAddresses(node.Self, node.GetAddresses(node.Self)));
+        var accepted = await Task.WhenAll(peers.Select(p => node.SendAsync(p, message, cancellationToken))).ConfigureAwait(false);
+        return accepted.Count(t => t);
     }
 
     // Use the currently stored value, because the record may have been superseded since it was put.
-    private Task<int> PutHeldAsync(byte[] key, IReadOnlyList<PeerId> peers, CancellationToken cancellationToken) =>
-        node.Locked(s => s.Held(key, time.GetUtcNow())) is { } held ? PutAsync(key, held.Value, peers, cancellationToken) : Task.FromResult(0);
+    private Task<int> PutStoredAsync(byte[] key, IReadOnlyList<PeerId> peers, CancellationToken cancellationToken) =>
+        node.WithLock(s => s.GetStoredRecord(key, time.GetUtcNow())) is { } stored ? PutAsync(key, stored.Value, peers, cancellationToken) : Task.FromResult(0);
 
     private async Task<int> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, IReadOnlyList<PeerId> peers, CancellationToken cancellationToken)
     {
@@ -244,8 +244,8 @@ internal sealed class KademliaMaintenance(
 
     private sealed record Announcement(byte[] Key, bool IsRecord)
     {
-        public DateTimeOffset At { get; set; }
+        public DateTimeOffset AnnouncedAt { get; set; }
 
-        public int Takers { get; set; }
+        public int AcceptedCount { get; set; }
     }
 }

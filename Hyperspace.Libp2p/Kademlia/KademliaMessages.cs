@@ -12,29 +12,29 @@ namespace Hyperspace.Libp2p.Kademlia;
 /// <summary>Builds and parses Kademlia messages. Parsing of untrusted input is bounded, and malformed entries are skipped. This type does no I/O.</summary>
 internal static class KademliaMessages
 {
-    public static Message FindNode(ReadOnlySpan<byte> key) => Request(MessageType.FindNode, key);
+    public static Message FindNode(ReadOnlySpan<byte> key) => CreateRequest(MessageType.FindNode, key);
 
-    public static Message GetValue(ReadOnlySpan<byte> key) => Request(MessageType.GetValue, key);
+    public static Message GetValue(ReadOnlySpan<byte> key) => CreateRequest(MessageType.GetValue, key);
 
-    public static Message GetProviders(ReadOnlySpan<byte> key) => Request(MessageType.GetProviders, key);
+    public static Message GetProviders(ReadOnlySpan<byte> key) => CreateRequest(MessageType.GetProviders, key);
 
     public static Message Ping() => new() { Type = MessageType.Ping };
 
     public static Message PutValue(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset now)
     {
-        var message = Request(MessageType.PutValue, key);
-        message.Record = RecordOf(key, value, now);
+        var message = CreateRequest(MessageType.PutValue, key);
+        message.Record = CreateRecord(key, value, now);
         return message;
     }
 
     public static Message AddProvider(ReadOnlySpan<byte> key, PeerAddresses self)
     {
-        var message = Request(MessageType.AddProvider, key);
+        var message = CreateRequest(MessageType.AddProvider, key);
         message.ProviderPeers.Add(ToWire(self));
         return message;
     }
 
-    public static Record RecordOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset receivedAt) =>
+    public static Record CreateRecord(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset receivedAt) =>
         new()
         {
             Key = ByteString.CopyFrom(key),
@@ -71,7 +71,7 @@ internal static class KademliaMessages
     }
 
     /// <summary>Returns the namespace of a record key, such as <c>hyperspace</c> for <c>/hyperspace/…</c>, or null if the key has none.</summary>
-    public static string? NamespaceOf(ReadOnlySpan<byte> key)
+    public static string? GetNamespace(ReadOnlySpan<byte> key)
     {
         if (key.Length < 3 || key[0] != '/')
         {
@@ -82,7 +82,7 @@ internal static class KademliaMessages
         return end > 0 && Ascii.IsValid(key.Slice(1, end)) ? Encoding.ASCII.GetString(key.Slice(1, end)) : null;
     }
 
-    private static Message Request(MessageType type, ReadOnlySpan<byte> key) => new() { Type = type, Key = ByteString.CopyFrom(key) };
+    private static Message CreateRequest(MessageType type, ReadOnlySpan<byte> key) => new() { Type = type, Key = ByteString.CopyFrom(key) };
 
     private static PeerId? ReadPeerId(ReadOnlySpan<byte> bytes)
     {

@@ -4,20 +4,20 @@ namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>The result of a Kademlia request to a peer.</summary>
 /// <param name="Reply">The response, or null if there was none.</param>
-/// <param name="Silent">True if the peer was unreachable or timed out; false if it responded or rejected the request.</param>
-internal readonly record struct Outcome(Message? Reply, bool Silent);
+/// <param name="IsUnresponsive">True if the peer was unreachable or timed out; false if it responded or rejected the request.</param>
+internal readonly record struct KademliaRequestResult(Message? Reply, bool IsUnresponsive);
 
 /// <summary>
 /// Sends Kademlia requests to peers, with a timeout and a concurrency limit. Each request has one response, and streams are reused for sequential requests.
 /// </summary>
 internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options, TimeProvider time) : IAsyncDisposable
 {
-    private readonly StreamPool _pool = new(options.MaxIdleStreams, options.StreamReuseTime, time);
-    private readonly SemaphoreSlim _room = new(options.MaxConcurrentRequests);
+    private readonly StreamPool _pool = new(options.MaxIdleStreams, options.StreamReuseTimeout, time);
+    private readonly SemaphoreSlim _requestSlots = new(options.MaxConcurrentRequests);
 
     /// <summary>Sends a request and reads the response.</summary>
     /// <exception cref="OperationCanceledException">The caller's token was canceled.</exception>
-    public Task<Outcome> RequestAsync(PeerId peer, Message request, CancellationToken cancellationToken) =>
+    public Task<KademliaRequestResult> RequestAsync(PeerId peer, Message request, CancellationToken cancellationToken) =>
         ExchangeAsync(peer, request.ToLengthPrefixed(), cancellationToken);
 
     /// <summary>
@@ -25,40 +25,40 @@ internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options
     /// response confirms that the message was accepted. The way the stream ends cannot confirm this, because js-libp2p resets it in both cases.
     /// </summary>
     /// <exception cref="OperationCanceledException">The caller's token was canceled.</exception>
-    public Task<Outcome> SendAsync(PeerId peer, Message message, CancellationToken cancellationToken) =>
+    public Task<KademliaRequestResult> SendAsync(PeerId peer, Message message, CancellationToken cancellationToken) =>
         ExchangeAsync(peer, [.. message.ToLengthPrefixed(), .. KademliaMessages.Ping().ToLengthPrefixed()], cancellationToken);
 
     /// <summary>Closes the idle streams.</summary>
     public ValueTask DisposeAsync() => _pool.DisposeAsync();
 
-    private async Task<Outcome> ExchangeAsync(PeerId peer, byte[] bytes, CancellationToken cancellationToken)
+    private async Task<KademliaRequestResult> ExchangeAsync(PeerId peer, byte[] bytes, CancellationToken cancellationToken)
     {
         using var timer = new TimedCancellation(options.RpcTimeout, time, cancellationToken);
         try
         {
-            await _room.WaitAsync(timer.Token).ConfigureAwait(false);
+            await _requestSlots.WaitAsync(timer.Token).ConfigureAwait(false);
             try
             {
                 // The remote peer may have closed the idle stream, so a failure here is retried on a new stream.
                 var reply = _pool.Take(peer) is { } idle ? await TryExchangeAsync(idle, bytes, timer.Token).ConfigureAwait(false) : null;
                 reply ??= await ExchangeAsync(await @switch.OpenStreamAsync(peer, [options.ProtocolId], timer.Token).ConfigureAwait(false), bytes, timer.Token)
                     .ConfigureAwait(false);
-                return new Outcome(reply, false);
+                return new KademliaRequestResult(reply, false);
             }
             finally
             {
-                _room.Release();
+                _requestSlots.Release();
             }
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
             // A malformed response is also an IOException. A reset or malformed response on an open connection counts as a rejection, not as an unresponsive
             // peer.
-            return new Outcome(null, !@switch.ConnectedPeers.Contains(peer));
+            return new KademliaRequestResult(null, !@switch.ConnectedPeers.Contains(peer));
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return new Outcome(null, true);
+            return new KademliaRequestResult(null, true);
         }
     }
 

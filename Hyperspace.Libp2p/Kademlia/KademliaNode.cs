@@ -27,7 +27,7 @@ internal sealed class KademliaNode : IAsyncDisposable
     {
         (_switch, _options, _time, _logger) = (@switch, options, time, logger);
         _messenger = new KademliaMessenger(@switch, options, time);
-        _server = new KademliaServer(@switch.LocalPeer, options, AddressesOf);
+        _server = new KademliaServer(@switch.LocalPeer, options, GetAddresses);
         _queries = new SemaphoreSlim(options.MaxConcurrentQueries);
         _limits = new QueryLimits
         {
@@ -44,43 +44,43 @@ internal sealed class KademliaNode : IAsyncDisposable
     public bool IsConnected(PeerId peer) => _switch.ConnectedPeers.Contains(peer);
 
     /// <summary>Returns the known addresses of a peer, which may be this peer.</summary>
-    public IReadOnlyList<Multiaddr> AddressesOf(PeerId peer) => peer == Self ? _switch.ListenAddresses : _switch.Find(peer)?.Addresses ?? [];
+    public IReadOnlyList<Multiaddr> GetAddresses(PeerId peer) => peer == Self ? _switch.ListenAddresses : _switch.Find(peer)?.Addresses ?? [];
 
     /// <summary>
     /// Runs a function on the server state under the lock. The function must return quickly and may call out only to validators and <see cref="ISwitch.Find"/>.
     /// </summary>
-    public T Locked<T>(Func<KademliaServer, T> use)
+    public T WithLock<T>(Func<KademliaServer, T> action)
     {
         lock (_gate)
         {
-            return use(_server);
+            return action(_server);
         }
     }
 
     /// <summary>Runs an action on the server state under the lock.</summary>
-    public void Locked(Action<KademliaServer> use)
+    public void WithLock(Action<KademliaServer> action)
     {
         lock (_gate)
         {
-            use(_server);
+            action(_server);
         }
     }
 
     /// <summary>Records that a DHT server peer is alive. Returns true if it became the first peer in the routing table.</summary>
-    public bool Seen(PeerId peer)
+    public bool MarkSeen(PeerId peer)
     {
         RoutingEntry? questionable;
         bool first;
-        var group = _switch.RemoteIpsOf(peer) is [var ip, ..] ? AddressBlock.Of(ip) : null;
+        var group = _switch.GetRemoteIps(peer) is [var ip, ..] ? AddressBlock.From(ip) : null;
         lock (_gate)
         {
-            if (_server.Offences.IsShunned(peer, _time.GetUtcNow()))
+            if (_server.Offenses.IsBanned(peer, _time.GetUtcNow()))
             {
                 return false;
             }
 
             var before = _server.Table.Count;
-            (_server.Table, _, questionable) = _server.Table.Seen(peer, group, _time.GetUtcNow());
+            (_server.Table, _, questionable) = _server.Table.MarkSeen(peer, group, _time.GetUtcNow());
             first = before == 0 && _server.Table.Count == 1;
             if (
                 questionable is not null
@@ -100,10 +100,10 @@ internal sealed class KademliaNode : IAsyncDisposable
     }
 
     /// <summary>Returns the initial peers for a query: the closest peers in the routing table, topped up with connected DHT server peers.</summary>
-    public IReadOnlyList<PeerId> Seeds(ReadOnlySpan<byte> key)
+    public IReadOnlyList<PeerId> GetSeedPeers(ReadOnlySpan<byte> key)
     {
-        var target = DhtKey.Of(key);
-        var closest = Locked(s => s.Table.Closest(target, _options.K));
+        var target = DhtKey.From(key);
+        var closest = WithLock(s => s.Table.GetClosest(target, _options.K));
         if (closest.Count >= _options.K)
         {
             return closest;
@@ -116,7 +116,7 @@ internal sealed class KademliaNode : IAsyncDisposable
     /// <summary>Waits for a free query slot, then runs a query that sends the same request to every peer.</summary>
     /// <param name="key">The lookup target.</param>
     /// <param name="request">The request to send to each peer.</param>
-    /// <param name="isGood">
+    /// <param name="isValid">
     /// Validates a response, or null to accept all responses. An invalid response is discarded and counts as an offense. Called concurrently.
     /// </param>
     /// <param name="onReply">Called for each valid response, one at a time, before the query continues.</param>
@@ -124,7 +124,7 @@ internal sealed class KademliaNode : IAsyncDisposable
     public async Task<LookupResult> LookupAsync(
         ReadOnlyMemory<byte> key,
         Message request,
-        Func<Message, bool>? isGood,
+        Func<Message, bool>? isValid,
         Action<LookupReply, KademliaLookup>? onReply,
         CancellationToken cancellationToken
     )
@@ -133,8 +133,8 @@ internal sealed class KademliaNode : IAsyncDisposable
         var started = _time.GetTimestamp();
         try
         {
-            var lookup = new KademliaLookup(new KademliaQuery(DhtKey.Of(key.Span), Self, _limits, _time.GetUtcNow()), AskAsync, _time);
-            return await lookup.RunAsync(Seeds(key.Span), reply => onReply?.Invoke(reply, lookup), cancellationToken).ConfigureAwait(false);
+            var lookup = new KademliaLookup(new KademliaQuery(DhtKey.From(key.Span), Self, _limits, _time.GetUtcNow()), QueryPeerAsync, _time);
+            return await lookup.RunAsync(GetSeedPeers(key.Span), reply => onReply?.Invoke(reply, lookup), cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -142,27 +142,27 @@ internal sealed class KademliaNode : IAsyncDisposable
             _queries.Release();
         }
 
-        async Task<LookupReply?> AskAsync(PeerId peer, CancellationToken cancellationToken)
+        async Task<LookupReply?> QueryPeerAsync(PeerId peer, CancellationToken cancellationToken)
         {
             if (
-                Locked(s => s.Offences.IsShunned(peer, _time.GetUtcNow()))
+                WithLock(s => s.Offenses.IsBanned(peer, _time.GetUtcNow()))
                 || await RequestAsync(peer, request, cancellationToken).ConfigureAwait(false) is not { } reply
             )
             {
                 return null;
             }
 
-            if (isGood?.Invoke(reply) == false)
+            if (isValid?.Invoke(reply) == false)
             {
                 _logger.LogDebug("Kademlia peer {Peer} returned an invalid record.", peer);
-                Locked(s => s.Offend(peer, _time.GetUtcNow()));
+                WithLock(s => s.RecordOffense(peer, _time.GetUtcNow()));
                 return null;
             }
 
-            var closer = Learn(reply.CloserPeers, _options.K);
+            var closer = ReadAndStorePeers(reply.CloserPeers, _options.K);
             if (closer.Count > 0)
             {
-                Locked(s => s.Table = s.Table.Useful(peer, _time.GetUtcNow()));
+                WithLock(s => s.Table = s.Table.MarkUseful(peer, _time.GetUtcNow()));
             }
 
             return new LookupReply(peer, reply, [.. closer.Select(p => p.Peer)]);
@@ -170,7 +170,7 @@ internal sealed class KademliaNode : IAsyncDisposable
     }
 
     /// <summary>Finds the responsive peers closest to a key.</summary>
-    public async Task<IReadOnlyList<PeerId>> ClosestAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<PeerId>> GetClosestPeersAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken)
     {
         var result = await LookupAsync(key, KademliaMessages.FindNode(key.Span), null, null, cancellationToken).ConfigureAwait(false);
         return result.Closest;
@@ -192,37 +192,37 @@ internal sealed class KademliaNode : IAsyncDisposable
     public Task ProbeStaleAsync()
     {
         var now = _time.GetUtcNow();
-        var stale = Locked(s =>
+        var stale = WithLock(s =>
             s.Table.Entries.Where(e => now - e.LastSeen >= _options.QuestionableAfter && !_pinged.Contains(e.Peer))
                 .OrderBy(e => e.LastSeen)
                 .Take(MaxStale)
                 .ToList()
         );
-        Locked(_ => stale.ForEach(e => _pinged.Add(e.Peer)));
+        WithLock(_ => stale.ForEach(e => _pinged.Add(e.Peer)));
         return Task.WhenAll(stale.Select(e => ProbeAsync(e.Peer)));
     }
 
     /// <summary>Returns routing table peers with their addresses, most recently useful first.</summary>
-    public IReadOnlyList<PeerAddresses> Known(int max) =>
+    public IReadOnlyList<PeerAddresses> GetKnownPeers(int max) =>
         [
-            .. Locked(s => s.Table.Entries.ToList())
+            .. WithLock(s => s.Table.Entries.ToList())
                 .OrderByDescending(e => e.LastUseful)
                 .ThenByDescending(e => e.LastSeen)
-                .Select(e => new PeerAddresses(e.Peer, [.. AddressesOf(e.Peer).Take(_options.MaxAddressesPerPeer)]))
+                .Select(e => new PeerAddresses(e.Peer, [.. GetAddresses(e.Peer).Take(_options.MaxAddressesPerPeer)]))
                 .Where(p => p.Addresses.Count > 0)
                 .Take(max),
         ];
 
     /// <summary>Sends a request and updates the peer's routing table entry. Returns null if there is no valid response.</summary>
     public async Task<Message?> RequestAsync(PeerId peer, Message message, CancellationToken cancellationToken) =>
-        Note(peer, await _messenger.RequestAsync(peer, message, cancellationToken).ConfigureAwait(false));
+        RecordResult(peer, await _messenger.RequestAsync(peer, message, cancellationToken).ConfigureAwait(false));
 
     /// <summary>Sends a one-way message. Returns false if the peer did not accept it.</summary>
     public async Task<bool> SendAsync(PeerId peer, Message message, CancellationToken cancellationToken) =>
-        Note(peer, await _messenger.SendAsync(peer, message, cancellationToken).ConfigureAwait(false)) is not null;
+        RecordResult(peer, await _messenger.SendAsync(peer, message, cancellationToken).ConfigureAwait(false)) is not null;
 
     /// <summary>Parses the peers in a message and stores their addresses for dialing.</summary>
-    public IReadOnlyList<PeerAddresses> Learn(RepeatedField<Message.Types.Peer> peers, int max)
+    public IReadOnlyList<PeerAddresses> ReadAndStorePeers(RepeatedField<Message.Types.Peer> peers, int max)
     {
         var read = KademliaMessages.FromWire(peers, max, _options.MaxAddressesPerPeer);
         foreach (var peer in read)
@@ -243,19 +243,19 @@ internal sealed class KademliaNode : IAsyncDisposable
         await _messenger.DisposeAsync().ConfigureAwait(false);
     }
 
-    private Message? Note(PeerId peer, Outcome outcome)
+    private Message? RecordResult(PeerId peer, KademliaRequestResult result)
     {
-        if (outcome.Reply is not null)
+        if (result.Reply is not null)
         {
-            Seen(peer);
+            MarkSeen(peer);
         }
-        else if (outcome.Silent)
+        else if (result.IsUnresponsive)
         {
-            Locked(s => s.Table = IsConnected(peer) ? s.Table.Failed(peer) : s.Table.Removed(peer));
+            WithLock(s => s.Table = IsConnected(peer) ? s.Table.MarkFailed(peer) : s.Table.Remove(peer));
             _logger.LogDebug("Kademlia peer {Peer} did not respond.", peer);
         }
 
-        return outcome.Reply;
+        return result.Reply;
     }
 
     private async Task ProbeAsync(PeerId peer)
@@ -264,7 +264,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         {
             if (await RequestAsync(peer, KademliaMessages.Ping(), _stopping.Token).ConfigureAwait(false) is null)
             {
-                Locked(s => s.Table = s.Table.Removed(peer));
+                WithLock(s => s.Table = s.Table.Remove(peer));
             }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
@@ -273,7 +273,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         }
         finally
         {
-            Locked(_ => _pinged.Remove(peer));
+            WithLock(_ => _pinged.Remove(peer));
         }
     }
 }

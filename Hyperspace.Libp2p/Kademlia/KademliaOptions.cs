@@ -23,12 +23,12 @@ public sealed record KademliaOptions
 
     /// <summary>
     /// The record validators by namespace, for example <c>hyperspace</c> for keys that start with <c>/hyperspace/</c>. Other namespaces use
-    /// <see cref="OtherNamespaces"/>.
+    /// <see cref="DefaultValidator"/>.
     /// </summary>
     public IReadOnlyDictionary<string, IRecordValidator> Validators { get; init; } = new Dictionary<string, IRecordValidator>();
 
     /// <summary>The validator for namespaces that are not in <see cref="Validators"/>, or null to reject their records.</summary>
-    public IRecordValidator? OtherNamespaces { get; init; }
+    public IRecordValidator? DefaultValidator { get; init; }
 
     /// <summary>k: the bucket size, and the number of closest peers that store each record.</summary>
     public int K { get; init; } = 20;
@@ -49,7 +49,7 @@ public sealed record KademliaOptions
     public int MaxConcurrentRequests { get; init; } = KademliaLimits.MaxConcurrentRequests;
 
     /// <summary>The maximum idle time after which a stream can still be reused for a request. js-libp2p closes idle streams after 10 s.</summary>
-    public TimeSpan StreamReuseTime { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan StreamReuseTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc cref="KademliaLimits.MaxIdleStreams"/>
     public int MaxIdleStreams { get; init; } = KademliaLimits.MaxIdleStreams;
@@ -61,7 +61,7 @@ public sealed record KademliaOptions
     public TimeSpan QueryTimeout { get; init; } = KademliaLimits.QueryTimeout;
 
     /// <summary>The time for which a value or address query continues to look for a better result after the first one.</summary>
-    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan ResultGracePeriod { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The number of values from distinct peers after which a value query ends.</summary>
     public int Quorum { get; init; } = 16;
@@ -89,20 +89,20 @@ public sealed record KademliaOptions
     /// <inheritdoc cref="KademliaLimits.MaxPeersPerIpGroup"/>
     public int MaxPeersPerIpGroup { get; init; } = KademliaLimits.MaxPeersPerIpGroup;
 
-    /// <inheritdoc cref="KademliaLimits.MaxPeersPerIpGroupAndBucket"/>
-    public int MaxPeersPerIpGroupAndBucket { get; init; } = KademliaLimits.MaxPeersPerIpGroupAndBucket;
+    /// <inheritdoc cref="KademliaLimits.MaxPeersPerIpGroupPerBucket"/>
+    public int MaxPeersPerIpGroupPerBucket { get; init; } = KademliaLimits.MaxPeersPerIpGroupPerBucket;
 
-    /// <inheritdoc cref="KademliaLimits.ToleratedOffences"/>
-    public int ToleratedOffences { get; init; } = KademliaLimits.ToleratedOffences;
+    /// <inheritdoc cref="KademliaLimits.MaxOffenses"/>
+    public int MaxOffenses { get; init; } = KademliaLimits.MaxOffenses;
 
     /// <summary>The time for which a peer stays banned after its latest offense. Offenses also expire after this time.</summary>
-    public TimeSpan OffencePause { get; init; } = TimeSpan.FromMinutes(10);
+    public TimeSpan BanDuration { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <inheritdoc cref="KademliaLimits.RequestsPerMinuteAndPeer"/>
-    public int RequestsPerMinuteAndPeer { get; init; } = KademliaLimits.RequestsPerMinuteAndPeer;
+    /// <inheritdoc cref="KademliaLimits.RequestsPerMinutePerPeer"/>
+    public int RequestsPerMinutePerPeer { get; init; } = KademliaLimits.RequestsPerMinutePerPeer;
 
-    /// <inheritdoc cref="KademliaLimits.WritesPerMinuteAndPeer"/>
-    public int WritesPerMinuteAndPeer { get; init; } = KademliaLimits.WritesPerMinuteAndPeer;
+    /// <inheritdoc cref="KademliaLimits.WritesPerMinutePerPeer"/>
+    public int WritesPerMinutePerPeer { get; init; } = KademliaLimits.WritesPerMinutePerPeer;
 
     /// <inheritdoc cref="KademliaLimits.MaxMessageBytes"/>
     public int MaxMessageBytes { get; init; } = KademliaLimits.MaxMessageBytes;

@@ -4,7 +4,7 @@ namespace Hyperspace.Libp2p.Kademlia;
 internal abstract record QueryEvent
 {
     /// <summary>A peer responded with a list of closer peers.</summary>
-    public sealed record Answered(PeerId Peer, IReadOnlyList<PeerId> Closer) : QueryEvent;
+    public sealed record Responded(PeerId Peer, IReadOnlyList<PeerId> Closer) : QueryEvent;
 
     /// <summary>A peer was unreachable or returned an invalid response.</summary>
     public sealed record Failed(PeerId Peer) : QueryEvent;
@@ -20,17 +20,17 @@ internal abstract record QueryEvent
 internal abstract record QueryEffect
 {
     /// <summary>Send the request to a peer.</summary>
-    public sealed record Ask(PeerId Peer) : QueryEffect;
+    public sealed record SendRequest(PeerId Peer) : QueryEffect;
 
     /// <summary>Stop waiting for a peer's response.</summary>
-    public sealed record GiveUp(PeerId Peer) : QueryEffect;
+    public sealed record CancelRequest(PeerId Peer) : QueryEffect;
 
     /// <summary>The query has finished. Emitted once, as the last effect.</summary>
-    public sealed record Finished(QueryEnd Why) : QueryEffect;
+    public sealed record Finished(QueryEndReason Reason) : QueryEffect;
 }
 
 /// <summary>The reason that a query ended.</summary>
-internal enum QueryEnd
+internal enum QueryEndReason
 {
     /// <summary>The k closest reachable peers responded, or no peers are left to query.</summary>
     Converged,
@@ -74,7 +74,7 @@ internal sealed class KademliaQuery
     private readonly DhtKey _target;
     private readonly PeerId _self;
     private readonly QueryLimits _limits;
-    private readonly DateTimeOffset _endsAt;
+    private readonly DateTimeOffset _deadline;
     private readonly Dictionary<PeerId, QueryCandidate> _known = [];
 
     // Ordered by request time, so the first entry is the next to time out.
@@ -84,10 +84,10 @@ internal sealed class KademliaQuery
 
     /// <summary>Creates a query for <paramref name="target"/> whose timeout starts at <paramref name="now"/>. Call <see cref="Start"/> to run it.</summary>
     public KademliaQuery(DhtKey target, PeerId self, QueryLimits limits, DateTimeOffset now) =>
-        (_target, _self, _limits, _endsAt) = (target, self, limits, now + limits.QueryTimeout);
+        (_target, _self, _limits, _deadline) = (target, self, limits, now + limits.QueryTimeout);
 
     /// <summary>The k closest peers that responded, closest first. There may be fewer than k.</summary>
-    public IReadOnlyList<PeerId> Closest => [.. Nearest().Select(c => c.Peer)];
+    public IReadOnlyList<PeerId> Closest => [.. GetClosestResponders().Select(c => c.Peer)];
 
     /// <summary>Whether <see cref="QueryEffect.Finished"/> has been emitted.</summary>
     public bool IsFinished { get; private set; }
@@ -96,16 +96,16 @@ internal sealed class KademliaQuery
     public int Requests { get; private set; }
 
     /// <summary>The maximum number of hops to a peer in <see cref="Closest"/>, or 0 if all of them were seed peers.</summary>
-    public int Hops => Nearest().Select(c => c.Hops).DefaultIfEmpty().Max();
+    public int Hops => GetClosestResponders().Select(c => c.Hops).DefaultIfEmpty().Max();
 
     /// <summary>The deadline for the next <see cref="QueryEvent.Tick"/>.</summary>
     public DateTimeOffset NextTick =>
-        _waiting.First is { } first && first.Value.AskedAt + _limits.RpcTimeout < _endsAt ? first.Value.AskedAt + _limits.RpcTimeout : _endsAt;
+        _waiting.First is { } first && first.Value.QueriedAt + _limits.RpcTimeout < _deadline ? first.Value.QueriedAt + _limits.RpcTimeout : _deadline;
 
     /// <summary>Starts the query, assigning the seed peers to the paths round-robin, closest first.</summary>
     public IReadOnlyList<QueryEffect> Start(IEnumerable<PeerId> seeds, DateTimeOffset now)
     {
-        var nearest = seeds.Where(p => p != _self).Distinct().OrderBy(p => DhtKey.Of(p).DistanceTo(_target)).ToList();
+        var nearest = seeds.Where(p => p != _self).Distinct().OrderBy(p => DhtKey.From(p).DistanceTo(_target)).ToList();
         var count = Math.Clamp(nearest.Count, 1, Math.Max(1, _limits.DisjointPaths));
         _paths = [.. Enumerable.Range(0, count).Select(_ => new QueryPath(_limits.K, _limits.MaxPeers / count))];
         for (var i = 0; i < nearest.Count; i++)
@@ -126,10 +126,10 @@ internal sealed class KademliaQuery
 
         switch (e)
         {
-            case QueryEvent.Answered(var peer, var closer) when Complete(peer, QueryCandidateState.Answered) is { } candidate:
-                foreach (var named in closer.Take(_limits.K))
+            case QueryEvent.Responded(var peer, var closer) when Complete(peer, QueryCandidateState.Queried) is { } candidate:
+                foreach (var closerPeer in closer.Take(_limits.K))
                 {
-                    AddCandidate(candidate.Owner!, named, candidate.Hops + 1);
+                    AddCandidate(candidate.Owner!, closerPeer, candidate.Hops + 1);
                 }
 
                 break;
@@ -137,14 +137,14 @@ internal sealed class KademliaQuery
                 Complete(peer, QueryCandidateState.Failed);
                 break;
             case QueryEvent.Stop:
-                return Finish(QueryEnd.Stopped, []);
+                return Finish(QueryEndReason.Stopped, []);
         }
 
         return Advance(now, []);
     }
 
-    private IEnumerable<QueryCandidate> Nearest() =>
-        _known.Values.Where(c => c.State == QueryCandidateState.Answered).OrderBy(c => DhtKey.Of(c.Peer).DistanceTo(_target)).Take(_limits.K);
+    private IEnumerable<QueryCandidate> GetClosestResponders() =>
+        _known.Values.Where(c => c.State == QueryCandidateState.Queried).OrderBy(c => DhtKey.From(c.Peer).DistanceTo(_target)).Take(_limits.K);
 
     private void AddCandidate(QueryPath path, PeerId peer, int hops)
     {
@@ -167,7 +167,7 @@ internal sealed class KademliaQuery
             }
         }
 
-        path.AddCandidate(DhtKey.Of(peer).DistanceTo(_target), candidate, hops);
+        path.AddCandidate(DhtKey.From(peer).DistanceTo(_target), candidate, hops);
     }
 
     private QueryCandidate? Complete(PeerId peer, QueryCandidateState state)
@@ -185,14 +185,14 @@ internal sealed class KademliaQuery
 
     private List<QueryEffect> Advance(DateTimeOffset now, List<QueryEffect> effects)
     {
-        if (now >= _endsAt)
+        if (now >= _deadline)
         {
-            return Finish(QueryEnd.TimedOut, effects);
+            return Finish(QueryEndReason.TimedOut, effects);
         }
 
-        while (_waiting.First is { } first && now - first.Value.AskedAt >= _limits.RpcTimeout)
+        while (_waiting.First is { } first && now - first.Value.QueriedAt >= _limits.RpcTimeout)
         {
-            effects.Add(new QueryEffect.GiveUp(first.Value.Peer));
+            effects.Add(new QueryEffect.CancelRequest(first.Value.Peer));
             Complete(first.Value.Peer, QueryCandidateState.Failed);
         }
 
@@ -201,9 +201,9 @@ internal sealed class KademliaQuery
         for (var idle = 0; idle < _paths.Length && _waiting.Count < _limits.Alpha; _turn++)
         {
             var path = _paths[_turn % _paths.Length];
-            if (path.Waiting < share && path.Requests < _limits.MaxRequests / _paths.Length && path.Next() is var (candidate, hops))
+            if (path.Waiting < share && path.Requests < _limits.MaxRequests / _paths.Length && path.GetNextCandidate() is var (candidate, hops))
             {
-                Ask(path, candidate, hops, now, effects);
+                StartRequest(path, candidate, hops, now, effects);
                 idle = 0;
             }
             else
@@ -212,24 +212,24 @@ internal sealed class KademliaQuery
             }
         }
 
-        return _waiting.Count > 0 ? effects : Finish(QueryEnd.Converged, effects);
+        return _waiting.Count > 0 ? effects : Finish(QueryEndReason.Converged, effects);
     }
 
-    private void Ask(QueryPath path, QueryCandidate candidate, int hops, DateTimeOffset now, List<QueryEffect> effects)
+    private void StartRequest(QueryPath path, QueryCandidate candidate, int hops, DateTimeOffset now, List<QueryEffect> effects)
     {
-        (candidate.State, candidate.Owner, candidate.Hops, candidate.AskedAt) = (QueryCandidateState.Waiting, path, hops, now);
+        (candidate.State, candidate.Owner, candidate.Hops, candidate.QueriedAt) = (QueryCandidateState.Waiting, path, hops, now);
         _waiting.AddLast(candidate);
         path.Requests++;
         path.Waiting++;
         Requests++;
-        effects.Add(new QueryEffect.Ask(candidate.Peer));
+        effects.Add(new QueryEffect.SendRequest(candidate.Peer));
     }
 
-    private List<QueryEffect> Finish(QueryEnd why, List<QueryEffect> effects)
+    private List<QueryEffect> Finish(QueryEndReason reason, List<QueryEffect> effects)
     {
         IsFinished = true;
-        effects.AddRange(_waiting.Select(c => new QueryEffect.GiveUp(c.Peer)));
-        effects.Add(new QueryEffect.Finished(why));
+        effects.AddRange(_waiting.Select(c => new QueryEffect.CancelRequest(c.Peer)));
+        effects.Add(new QueryEffect.Finished(reason));
         return effects;
     }
 }

@@ -12,7 +12,7 @@ internal readonly record struct ServerReply(Message? Reply, string? Refusal)
 {
     public static readonly ServerReply None;
 
-    public static ServerReply Refused(string why) => new(null, why);
+    public static ServerReply Refused(string reason) => new(null, reason);
 
     public static implicit operator ServerReply(Message reply) => new(reply, null);
 }
@@ -23,32 +23,32 @@ internal readonly record struct ServerReply(Message? Reply, string? Refusal)
 /// </summary>
 /// <param name="self">This peer's id.</param>
 /// <param name="options">The limits and validators.</param>
-/// <param name="addressesOf">Returns the known addresses of a peer, which may be this peer.</param>
-internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<PeerId, IReadOnlyList<Multiaddr>> addressesOf)
+/// <param name="getAddresses">Returns the known addresses of a peer, which may be this peer.</param>
+internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<PeerId, IReadOnlyList<Multiaddr>> getAddresses)
 {
     private readonly HashSet<DhtKey> _provided = [];
-    private readonly RequestRates<PeerId> _requests = new(options.RequestsPerMinuteAndPeer, KademliaLimits.MaxRatedPeers);
-    private readonly RequestRates<PeerId> _writes = new(options.WritesPerMinuteAndPeer, KademliaLimits.MaxRatedPeers);
+    private readonly KeyedRateLimiter<PeerId> _requestLimiter = new(options.RequestsPerMinutePerPeer, KademliaLimits.MaxRateLimitedPeers);
+    private readonly KeyedRateLimiter<PeerId> _writeLimiter = new(options.WritesPerMinutePerPeer, KademliaLimits.MaxRateLimitedPeers);
 
     /// <summary>The routing table of DHT server peers.</summary>
     public RoutingTable Table { get; set; } =
         new(
-            DhtKey.Of(self),
+            DhtKey.From(self),
             new RoutingTableLimits
             {
                 BucketSize = options.K,
                 MaxPerIpGroup = options.MaxPeersPerIpGroup,
-                MaxPerIpGroupAndBucket = options.MaxPeersPerIpGroupAndBucket,
+                MaxPerIpGroupPerBucket = options.MaxPeersPerIpGroupPerBucket,
             }
         );
 
     /// <summary>The tracker of peers that returned invalid records.</summary>
-    public Offences Offences { get; } = new(options.ToleratedOffences, options.OffencePause, KademliaLimits.MaxOffenders);
+    public OffenseTracker Offenses { get; } = new(options.MaxOffenses, options.BanDuration, KademliaLimits.MaxOffenders);
 
     /// <summary>The stored records.</summary>
     public ValueStore Records { get; } =
         new(
-            DhtKey.Of(self),
+            DhtKey.From(self),
             new ValueStoreLimits(
                 options.MaxRecords,
                 options.MaxRecordStoreBytes,
@@ -60,25 +60,25 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
 
     /// <summary>The stored provider records, excluding this peer's own.</summary>
     public ProviderStore Providers { get; } =
-        new(DhtKey.Of(self), options.MaxProviderKeys, options.MaxProvidersPerKey, options.MaxKeysPerProvider, options.ProviderTimeToLive);
+        new(DhtKey.From(self), options.MaxProviderKeys, options.MaxProvidersPerKey, options.MaxKeysPerProvider, options.ProviderTimeToLive);
 
     /// <summary>Sets whether this peer provides a key.</summary>
     public void SetProvided(ReadOnlySpan<byte> multihash, bool provided)
     {
-        var key = DhtKey.Of(multihash);
+        var key = DhtKey.From(multihash);
         _ = provided ? _provided.Add(key) : _provided.Remove(key);
     }
 
     /// <summary>Returns the known providers of a key, starting with this peer if it is a provider.</summary>
-    public IReadOnlyList<PeerAddresses> ProvidersOf(ReadOnlySpan<byte> multihash, DateTimeOffset now)
+    public IReadOnlyList<PeerAddresses> GetKnownProviders(ReadOnlySpan<byte> multihash, DateTimeOffset now)
     {
         var others = Providers.Get(multihash, now);
-        return _provided.Contains(DhtKey.Of(multihash)) ? [new PeerAddresses(self, addressesOf(self)), .. others] : others;
+        return _provided.Contains(DhtKey.From(multihash)) ? [new PeerAddresses(self, getAddresses(self)), .. others] : others;
     }
 
     /// <summary>Returns the validator for a key's namespace, or null if there is none.</summary>
-    public IRecordValidator? ValidatorOf(ReadOnlySpan<byte> key) =>
-        KademliaMessages.NamespaceOf(key) is { } name ? options.Validators.GetValueOrDefault(name) ?? options.OtherNamespaces : null;
+    public IRecordValidator? GetValidator(ReadOnlySpan<byte> key) =>
+        KademliaMessages.GetNamespace(key) is { } name ? options.Validators.GetValueOrDefault(name) ?? options.DefaultValidator : null;
 
     /// <summary>Removes expired records and provider records.</summary>
     public void Expire(DateTimeOffset now)
@@ -98,7 +98,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             return (default, $"Record too large: the maximum is {options.MaxKeyBytes} bytes for the key and {options.MaxRecordBytes} bytes for the value.");
         }
 
-        if (ValidatorOf(key.Span) is not { } validator)
+        if (GetValidator(key.Span) is not { } validator)
         {
             return (default, "No validator is registered for the key's namespace. Keys must have the form /namespace/name.");
         }
@@ -108,9 +108,9 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             return (default, "The validator for the key's namespace rejected the value.");
         }
 
-        if (Held(key.Span, now) is { } held && !held.Value.Span.SequenceEqual(value.Span) && validator.Select(key.Span, [held.Value, value]) == 0)
+        if (GetStoredRecord(key.Span, now) is { } stored && !stored.Value.Span.SequenceEqual(value.Span) && validator.Select(key.Span, [stored.Value, value]) == 0)
         {
-            return (held.Value, null);
+            return (stored.Value, null);
         }
 
         return Records.Put(key.Span, value.Span, source, now) ? (value, null) : (default, "The record store is full, and the stored records are closer to this peer.");
@@ -120,32 +120,32 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     /// Returns the record stored under a key, or null if there is none. The record is validated again and removed if invalid, because some records have their
     /// own expiry.
     /// </summary>
-    public (ReadOnlyMemory<byte> Value, DateTimeOffset ReceivedAt)? Held(ReadOnlySpan<byte> key, DateTimeOffset now)
+    public (ReadOnlyMemory<byte> Value, DateTimeOffset ReceivedAt)? GetStoredRecord(ReadOnlySpan<byte> key, DateTimeOffset now)
     {
-        var held = Records.Get(key, now);
-        if (held is { } record && ValidatorOf(key)?.IsValid(key, record.Value.Span) != true)
+        var stored = Records.Get(key, now);
+        if (stored is { } record && GetValidator(key)?.IsValid(key, record.Value.Span) != true)
         {
             Records.Remove(key);
             return null;
         }
 
-        return held;
+        return stored;
     }
 
     /// <summary>Records that a peer returned an invalid record. A repeat offender is removed from the routing table.</summary>
-    public void Offend(PeerId peer, DateTimeOffset now)
+    public void RecordOffense(PeerId peer, DateTimeOffset now)
     {
-        if (Offences.Add(peer, now))
+        if (Offenses.Add(peer, now))
         {
-            Table = Table.Removed(peer);
+            Table = Table.Remove(peer);
         }
     }
 
     /// <summary>Handles a request and returns the reply.</summary>
     public ServerReply Handle(Message message, PeerId from, DateTimeOffset now)
     {
-        var writes = message.Type is MessageType.PutValue or MessageType.AddProvider;
-        if (!_requests.TryTake(from, now) || (writes && !_writes.TryTake(from, now)))
+        var isWrite = message.Type is MessageType.PutValue or MessageType.AddProvider;
+        if (!_requestLimiter.TryTake(from, now) || (isWrite && !_writeLimiter.TryTake(from, now)))
         {
             return ServerReply.Refused("Request rate limit exceeded.");
         }
@@ -173,15 +173,15 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
         var key = message.Key.Span;
         if (key.SequenceEqual(self.Bytes.Span))
         {
-            reply.CloserPeers.Add(KademliaMessages.ToWire(new PeerAddresses(self, Cut(addressesOf(self)))));
+            reply.CloserPeers.Add(KademliaMessages.ToWire(new PeerAddresses(self, TruncateAddresses(getAddresses(self)))));
         }
 
-        AddCloser(reply, from, Target(key));
+        AddCloserPeers(reply, from, ParseTargetPeer(key));
         return reply;
     }
 
     // The target peer's addresses may be known even if it is not a DHT server. This is how DHT clients are found.
-    private static PeerId? Target(ReadOnlySpan<byte> key)
+    private static PeerId? ParseTargetPeer(ReadOnlySpan<byte> key)
     {
         try
         {
@@ -196,7 +196,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     private Message GetProviders(Message message, PeerId from, DateTimeOffset now)
     {
         var reply = KademliaMessages.GetProviders(message.Key.Span);
-        foreach (var provider in ProvidersOf(message.Key.Span, now))
+        foreach (var provider in GetKnownProviders(message.Key.Span, now))
         {
             // Reserve space for the closer peers, because the requester would reject an oversized response.
             if (reply.CalculateSize() > options.MaxMessageBytes / 2)
@@ -204,10 +204,10 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
                 break;
             }
 
-            reply.ProviderPeers.Add(KademliaMessages.ToWire(provider with { Addresses = Cut(provider.Addresses) }));
+            reply.ProviderPeers.Add(KademliaMessages.ToWire(provider with { Addresses = TruncateAddresses(provider.Addresses) }));
         }
 
-        AddCloser(reply, from, null);
+        AddCloserPeers(reply, from, null);
         return reply;
     }
 
@@ -233,12 +233,12 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     private Message GetValue(Message message, PeerId from, DateTimeOffset now)
     {
         var reply = KademliaMessages.GetValue(message.Key.Span);
-        if (Held(message.Key.Span, now) is { } held)
+        if (GetStoredRecord(message.Key.Span, now) is { } stored)
         {
-            reply.Record = KademliaMessages.RecordOf(message.Key.Span, held.Value.Span, held.ReceivedAt);
+            reply.Record = KademliaMessages.CreateRecord(message.Key.Span, stored.Value.Span, stored.ReceivedAt);
         }
 
-        AddCloser(reply, from, null);
+        AddCloserPeers(reply, from, null);
         return reply;
     }
 
@@ -249,7 +249,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             return ServerReply.Refused("Invalid PUT_VALUE request: the record is missing or its key does not match the message key.");
         }
 
-        var (held, refusal) = Put(record.Key.Memory, record.Value.Memory, from, now);
+        var (stored, refusal) = Put(record.Key.Memory, record.Value.Memory, from, now);
         if (refusal is not null)
         {
             return ServerReply.Refused(refusal);
@@ -262,9 +262,9 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             Key = message.Key,
             Record = record,
         };
-        if (!held.Span.SequenceEqual(record.Value.Span))
+        if (!stored.Span.SequenceEqual(record.Value.Span))
         {
-            reply.Record = KademliaMessages.RecordOf(record.Key.Span, held.Span, Records.Get(record.Key.Span, now)!.Value.ReceivedAt);
+            reply.Record = KademliaMessages.CreateRecord(record.Key.Span, stored.Span, Records.Get(record.Key.Span, now)!.Value.ReceivedAt);
         }
 
         return reply;
@@ -273,18 +273,18 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     /// <summary>
     /// Returns the routing table peers closest to a key, excluding the requester. Returns slightly more than k, because some peers may have no known address.
     /// </summary>
-    public IEnumerable<PeerId> Closer(DhtKey target, PeerId requester) => Table.Closest(target, options.K + 2).Where(p => p != requester);
+    public IEnumerable<PeerId> GetCloserPeers(DhtKey target, PeerId requester) => Table.GetClosest(target, options.K + 2).Where(p => p != requester);
 
-    private void AddCloser(Message reply, PeerId from, PeerId? target)
+    private void AddCloserPeers(Message reply, PeerId from, PeerId? target)
     {
-        var closest = Closer(DhtKey.Of(reply.Key.Span), from);
+        var closest = GetCloserPeers(DhtKey.From(reply.Key.Span), from);
         var known = (target is null || target == from || target == self ? closest : closest.Prepend(target).Distinct())
-            .Select(p => new PeerAddresses(p, Cut(addressesOf(p))))
+            .Select(p => new PeerAddresses(p, TruncateAddresses(getAddresses(p))))
             .Where(p => p.Addresses.Count > 0)
             .Take(options.K);
         reply.CloserPeers.AddRange(known.Select(KademliaMessages.ToWire));
     }
 
-    private IReadOnlyList<Multiaddr> Cut(IReadOnlyList<Multiaddr> addresses) =>
+    private IReadOnlyList<Multiaddr> TruncateAddresses(IReadOnlyList<Multiaddr> addresses) =>
         addresses.Count <= options.MaxAddressesPerPeer ? addresses : [.. addresses.Take(options.MaxAddressesPerPeer)];
 }

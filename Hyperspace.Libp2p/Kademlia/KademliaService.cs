@@ -14,12 +14,12 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
 {
     private readonly KademliaNode _node;
     private readonly KademliaMaintenance _maintenance;
-    private readonly KademliaInbound _inbound;
+    private readonly KademliaStreamHandler _inbound;
     private readonly ISwitch _switch;
     private readonly KademliaOptions _options;
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly IDisposable _observing;
+    private readonly IDisposable _subscription;
     private readonly Lock _modeGate = new();
     private int _disposed;
 
@@ -45,13 +45,13 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         ILogger log = logger ?? NullLogger<KademliaService>.Instance;
         _node = new KademliaNode(@switch, _options, _time, log);
         _maintenance = new KademliaMaintenance(_node, _options, store, _time, random ?? new Random(), log);
-        _inbound = new KademliaInbound(_node, _options, _time, log);
+        _inbound = new KademliaStreamHandler(_node, _options, _time, log);
         if (_options.Mode == KademliaMode.Server)
         {
-            Serve(true);
+            SetServing(true);
         }
 
-        _observing = @switch.Observe(new Observer(this));
+        _subscription = @switch.Observe(new Observer(this));
         _maintenance.Start(_stopping.Token);
     }
 
@@ -64,37 +64,37 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     /// </summary>
     public KademliaMode Mode
     {
-        get => _inbound.Serves ? KademliaMode.Server : KademliaMode.Client;
+        get => _inbound.IsServing ? KademliaMode.Server : KademliaMode.Client;
         set
         {
             lock (_modeGate)
             {
                 if (value != Mode)
                 {
-                    Serve(value == KademliaMode.Server);
+                    SetServing(value == KademliaMode.Server);
                 }
             }
         }
     }
 
     /// <inheritdoc/>
-    public int RoutingTableSize => _node.Locked(s => s.Table.Count);
+    public int RoutingTableSize => _node.WithLock(s => s.Table.Count);
 
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The key is not a SHA-256 multihash.</exception>
     public async Task<int> ProvideAsync(ReadOnlyMemory<byte> multihash, CancellationToken cancellationToken = default)
     {
-        ThrowIfNoMultihash(multihash.Span);
-        using var stop = Linked(cancellationToken);
-        _node.Locked(s => s.SetProvided(multihash.Span, true));
+        ThrowIfInvalidMultihash(multihash.Span);
+        using var stop = CreateLinkedCancellation(cancellationToken);
+        _node.WithLock(s => s.SetProvided(multihash.Span, true));
         return await _maintenance.AnnounceProviderAsync(multihash, stop.Token).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public void Unprovide(ReadOnlyMemory<byte> multihash)
     {
-        _node.Locked(s => s.SetProvided(multihash.Span, false));
-        _maintenance.Forget(multihash);
+        _node.WithLock(s => s.SetProvided(multihash.Span, false));
+        _maintenance.StopAnnouncing(multihash);
     }
 
     /// <inheritdoc/>
@@ -105,10 +105,10 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        ThrowIfNoMultihash(multihash.Span);
+        ThrowIfInvalidMultihash(multihash.Span);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         var seen = new HashSet<PeerId>();
-        foreach (var provider in _node.Locked(s => s.ProvidersOf(multihash.Span, _time.GetUtcNow())))
+        foreach (var provider in _node.WithLock(s => s.GetKnownProviders(multihash.Span, _time.GetUtcNow())))
         {
             if (seen.Count < limit && seen.Add(provider.Peer))
             {
@@ -121,7 +121,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
             yield break;
         }
 
-        await foreach (var provider in Streamed<PeerAddresses>(SearchAsync, cancellationToken).ConfigureAwait(false))
+        await foreach (var provider in StreamResultsAsync<PeerAddresses>(SearchAsync, cancellationToken).ConfigureAwait(false))
         {
             yield return provider;
         }
@@ -133,7 +133,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
 
             void Collect(LookupReply reply, KademliaLookup lookup)
             {
-                foreach (var provider in _node.Learn(reply.Message.ProviderPeers, _options.MaxProvidersPerKey))
+                foreach (var provider in _node.ReadAndStorePeers(reply.Message.ProviderPeers, _options.MaxProvidersPerKey))
                 {
                     if (seen.Count < limit && provider.Peer != _node.Self && seen.Add(provider.Peer))
                     {
@@ -152,14 +152,14 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     /// <inheritdoc/>
     public async Task<int> PutValueAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
     {
-        using var stop = Linked(cancellationToken);
-        var (held, refusal) = _node.Locked(s => s.Put(key, value, null, _time.GetUtcNow()));
+        using var stop = CreateLinkedCancellation(cancellationToken);
+        var (stored, refusal) = _node.WithLock(s => s.Put(key, value, null, _time.GetUtcNow()));
         if (refusal is not null)
         {
             throw new ArgumentException(refusal, nameof(value));
         }
 
-        if (!held.Span.SequenceEqual(value.Span))
+        if (!stored.Span.SequenceEqual(value.Span))
         {
             throw new ArgumentException("A better value is already stored for this key. Get that value and put a value that supersedes it.", nameof(value));
         }
@@ -170,18 +170,18 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     /// <inheritdoc/>
     public async Task<ReadOnlyMemory<byte>?> GetValueAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default)
     {
-        using var stop = Linked(cancellationToken);
-        return ValueSearch.For(key, _node, _maintenance, _options, _time) is { } search ? await search.RunAsync(null, stop.Token).ConfigureAwait(false) : null;
+        using var stop = CreateLinkedCancellation(cancellationToken);
+        return ValueSearch.Create(key, _node, _maintenance, _options, _time) is { } search ? await search.RunAsync(null, stop.Token).ConfigureAwait(false) : null;
     }
 
     /// <inheritdoc/>
     public IAsyncEnumerable<ReadOnlyMemory<byte>> SearchValueAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default)
     {
         // The channel is bounded in practice, because the query writes at most one value per response.
-        return Streamed<ReadOnlyMemory<byte>>(
+        return StreamResultsAsync<ReadOnlyMemory<byte>>(
             async (found, stop) =>
             {
-                if (ValueSearch.For(key, _node, _maintenance, _options, _time) is { } search)
+                if (ValueSearch.Create(key, _node, _maintenance, _options, _time) is { } search)
                 {
                     await search.RunAsync(value => found.TryWrite(value), stop).ConfigureAwait(false);
                 }
@@ -195,23 +195,23 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     {
         if (peer == _node.Self || IsReached())
         {
-            return Known();
+            return GetKnownAddresses();
         }
 
-        using var stop = Linked(cancellationToken);
-        await _node.LookupAsync(peer.Bytes, KademliaMessages.FindNode(peer.Bytes.Span), null, Check, stop.Token).ConfigureAwait(false);
-        return Known();
+        using var stop = CreateLinkedCancellation(cancellationToken);
+        await _node.LookupAsync(peer.Bytes, KademliaMessages.FindNode(peer.Bytes.Span), null, OnReply, stop.Token).ConfigureAwait(false);
+        return GetKnownAddresses();
 
-        PeerAddresses? Known() =>
-            _node.AddressesOf(peer) is var addresses && (addresses.Count > 0 || peer == _node.Self || _node.IsConnected(peer))
+        PeerAddresses? GetKnownAddresses() =>
+            _node.GetAddresses(peer) is var addresses && (addresses.Count > 0 || peer == _node.Self || _node.IsConnected(peer))
                 ? new PeerAddresses(peer, addresses)
                 : null;
 
         // A peer that has just dialed this peer may not have reported any address yet.
-        bool IsReached() => _node.IsConnected(peer) && _node.AddressesOf(peer).Count > 0;
+        bool IsReached() => _node.IsConnected(peer) && _node.GetAddresses(peer).Count > 0;
 
         // Other peers can report any address, so only a connection to the target confirms one. The target is the closest peer, so it is queried next.
-        void Check(LookupReply reply, KademliaLookup lookup)
+        void OnReply(LookupReply reply, KademliaLookup lookup)
         {
             if (IsReached())
             {
@@ -219,7 +219,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
             }
             else if (reply.Closer.Contains(peer))
             {
-                lookup.StopAfter(_options.Timeout);
+                lookup.StopAfter(_options.ResultGracePeriod);
             }
         }
     }
@@ -229,7 +229,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 0)
         {
-            _observing.Dispose();
+            _subscription.Dispose();
             await _stopping.CancelAsync().ConfigureAwait(false);
             await _maintenance.Completion.ConfigureAwait(false);
             await _maintenance.SaveAsync().ConfigureAwait(false);
@@ -237,7 +237,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         }
     }
 
-    private static void ThrowIfNoMultihash(ReadOnlySpan<byte> multihash)
+    private static void ThrowIfInvalidMultihash(ReadOnlySpan<byte> multihash)
     {
         if (multihash.Length != 34 || multihash[0] != 0x12 || multihash[1] != 0x20)
         {
@@ -245,9 +245,9 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         }
     }
 
-    private void Serve(bool serves)
+    private void SetServing(bool serves)
     {
-        _inbound.Serves = serves;
+        _inbound.IsServing = serves;
         if (serves)
         {
             _switch.Handle(_options.ProtocolId, _inbound.ServeAsync, _options.MaxInboundStreamsPerPeer);
@@ -259,12 +259,12 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     }
 
     /// <summary>Yields a search's results while it runs. The search is canceled when the caller stops enumerating.</summary>
-    private async IAsyncEnumerable<T> Streamed<T>(
+    private async IAsyncEnumerable<T> StreamResultsAsync<T>(
         Func<ChannelWriter<T>, CancellationToken, Task> search,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        using var stop = Linked(cancellationToken);
+        using var stop = CreateLinkedCancellation(cancellationToken);
         var found = Channel.CreateUnbounded<T>();
         var searching = SearchAsync();
         try
@@ -294,7 +294,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         }
     }
 
-    private CancellationTokenSource Linked(CancellationToken cancellationToken)
+    private CancellationTokenSource CreateLinkedCancellation(CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed != 0, this);
         return CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopping.Token);
@@ -304,7 +304,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     {
         public void PeerIdentified(PeerRecord peer)
         {
-            if (peer.Protocols.Contains(owner._options.ProtocolId) && owner._node.Seen(peer.Peer))
+            if (peer.Protocols.Contains(owner._options.ProtocolId) && owner._node.MarkSeen(peer.Peer))
             {
                 owner._maintenance.Wake();
             }
@@ -315,7 +315,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
             PeerIdentified(peer);
             if (!peer.Protocols.Contains(owner._options.ProtocolId))
             {
-                owner._node.Locked(s => s.Table = s.Table.Removed(peer.Peer));
+                owner._node.WithLock(s => s.Table = s.Table.Remove(peer.Peer));
             }
         }
 

@@ -10,7 +10,7 @@ internal sealed class ProviderStore(DhtKey self, int maxKeys, int maxProvidersPe
 {
     private readonly Dictionary<DhtKey, Dictionary<PeerId, Entry>> _byKey = [];
     private readonly SortedSet<DhtKey> _byDistance = [];
-    private readonly Dictionary<PeerId, Dictionary<DhtKey, DateTimeOffset>> _keysOf = [];
+    private readonly Dictionary<PeerId, Dictionary<DhtKey, DateTimeOffset>> _keysByProvider = [];
 
     /// <summary>The number of keys that have providers.</summary>
     public int Count => _byKey.Count;
@@ -18,11 +18,11 @@ internal sealed class ProviderStore(DhtKey self, int maxKeys, int maxProvidersPe
     /// <summary>Adds or refreshes a provider record.</summary>
     public void Add(ReadOnlySpan<byte> key, PeerAddresses provider, DateTimeOffset now)
     {
-        var distance = DhtKey.Of(key).DistanceTo(self);
+        var distance = DhtKey.From(key).DistanceTo(self);
         _byDistance.Add(distance);
         var providers = GetOrAdd(_byKey, distance);
         providers[provider.Peer] = new Entry(provider, now);
-        var keys = GetOrAdd(_keysOf, provider.Peer);
+        var keys = GetOrAdd(_keysByProvider, provider.Peer);
         keys[distance] = now;
         if (keys.Count > maxKeysPerProvider)
         {
@@ -43,7 +43,7 @@ internal sealed class ProviderStore(DhtKey self, int maxKeys, int maxProvidersPe
 
     /// <summary>Returns the unexpired providers of a key, newest first.</summary>
     public IReadOnlyList<PeerAddresses> Get(ReadOnlySpan<byte> key, DateTimeOffset now) =>
-        _byKey.TryGetValue(DhtKey.Of(key).DistanceTo(self), out var providers)
+        _byKey.TryGetValue(DhtKey.From(key).DistanceTo(self), out var providers)
             ? [.. providers.Values.Where(p => now - p.AddedAt < timeToLive).OrderByDescending(p => p.AddedAt).Select(p => p.Provider)]
             : [];
 
@@ -75,9 +75,9 @@ internal sealed class ProviderStore(DhtKey self, int maxKeys, int maxProvidersPe
             _byDistance.Remove(distance);
         }
 
-        if (_keysOf.TryGetValue(provider, out var keys) && keys.Remove(distance) && keys.Count == 0)
+        if (_keysByProvider.TryGetValue(provider, out var keys) && keys.Remove(distance) && keys.Count == 0)
         {
-            _keysOf.Remove(provider);
+            _keysByProvider.Remove(provider);
         }
     }
 

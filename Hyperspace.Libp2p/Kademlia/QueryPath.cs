@@ -13,7 +13,7 @@ internal sealed class QueryCandidate(PeerId peer)
     /// <summary>The number of hops to this candidate on the path that queried it.</summary>
     public int Hops { get; set; }
 
-    public DateTimeOffset AskedAt { get; set; }
+    public DateTimeOffset QueriedAt { get; set; }
 }
 
 /// <summary>The state of a query candidate.</summary>
@@ -26,7 +26,7 @@ internal enum QueryCandidateState
     Waiting,
 
     /// <summary>The candidate responded.</summary>
-    Answered,
+    Queried,
 
     /// <summary>The candidate was unreachable or returned an invalid response.</summary>
     Failed,
@@ -51,7 +51,7 @@ internal sealed class QueryPath(int k, int maxPeers)
     /// <summary>Adds a candidate at the given distance from the target. Duplicates are ignored.</summary>
     public void AddCandidate(DhtKey distance, QueryCandidate candidate, int hops)
     {
-        if (_candidates.ContainsKey(distance) || (_candidates.Count >= maxPeers && !MakeRoom(distance)))
+        if (_candidates.ContainsKey(distance) || (_candidates.Count >= maxPeers && !TryEvictFarther(distance)))
         {
             return;
         }
@@ -62,24 +62,24 @@ internal sealed class QueryPath(int k, int maxPeers)
     /// <summary>
     /// Returns the next candidate to query and its hop count, or null if there is none. Only the k closest candidates that have not failed are considered.
     /// </summary>
-    public (QueryCandidate Candidate, int Hops)? Next()
+    public (QueryCandidate Candidate, int Hops)? GetNextCandidate()
     {
         var alive = 0;
         for (var i = 0; i < _candidates.Count && alive < k; i++)
         {
-            var heard = _candidates.GetValueAtIndex(i);
-            if (heard.Candidate.State == QueryCandidateState.Heard)
+            var entry = _candidates.GetValueAtIndex(i);
+            if (entry.Candidate.State == QueryCandidateState.Heard)
             {
-                return heard;
+                return entry;
             }
 
-            alive += heard.Candidate.State == QueryCandidateState.Failed ? 0 : 1;
+            alive += entry.Candidate.State == QueryCandidateState.Failed ? 0 : 1;
         }
 
         return null;
     }
 
-    private bool MakeRoom(DhtKey distance)
+    private bool TryEvictFarther(DhtKey distance)
     {
         for (var i = _candidates.Count - 1; i >= 0 && _candidates.GetKeyAtIndex(i).CompareTo(distance) > 0; i--)
         {

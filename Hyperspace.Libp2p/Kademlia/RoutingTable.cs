@@ -11,18 +11,18 @@ namespace Hyperspace.Libp2p.Kademlia;
 internal sealed record RoutingEntry(PeerId Peer, AddressBlock? Group, DateTimeOffset LastSeen, DateTimeOffset LastUseful, int Failures)
 {
     /// <summary>The peer's position in the key space.</summary>
-    public DhtKey Key => DhtKey.Of(Peer);
+    public DhtKey Key => DhtKey.From(Peer);
 }
 
 /// <summary>The result of marking a peer as seen in the routing table.</summary>
 /// <param name="Table">The updated table.</param>
-/// <param name="Present">
+/// <param name="IsPresent">
 /// True if the peer is in the table. False if it went to the replacement cache of a full bucket, or if its IP group is at the limit.
 /// </param>
 /// <param name="Questionable">
 /// The least recently seen peer of a full bucket, or null. The caller should ping this peer and remove it if it does not respond.
 /// </param>
-internal readonly record struct SeenResult(RoutingTable Table, bool Present, RoutingEntry? Questionable);
+internal readonly record struct SeenResult(RoutingTable Table, bool IsPresent, RoutingEntry? Questionable);
 
 /// <summary>The limits of a routing table.</summary>
 internal sealed record RoutingTableLimits
@@ -37,7 +37,7 @@ internal sealed record RoutingTableLimits
     public int MaxPerIpGroup { get; init; } = 3;
 
     /// <summary>The maximum number of peers from one IP group in one bucket, including its replacement cache.</summary>
-    public int MaxPerIpGroupAndBucket { get; init; } = 2;
+    public int MaxPerIpGroupPerBucket { get; init; } = 2;
 }
 
 /// <summary>
@@ -77,7 +77,7 @@ internal sealed class RoutingTable
     /// <param name="peer">The peer.</param>
     /// <param name="group">The address block at which the peer was seen, or null.</param>
     /// <param name="now">The current time.</param>
-    public SeenResult Seen(PeerId peer, AddressBlock? group, DateTimeOffset now)
+    public SeenResult MarkSeen(PeerId peer, AddressBlock? group, DateTimeOffset now)
     {
         var (at, index) = Find(peer);
         if (at == DhtKey.Bits)
@@ -85,45 +85,45 @@ internal sealed class RoutingTable
             return new SeenResult(this, false, null);
         }
 
-        var (live, waiting) = BucketAt(at);
+        var (live, replacements) = BucketAt(at);
         if (index >= 0)
         {
             if (live[index].Group == group)
             {
-                return new SeenResult(With(at, new Bucket(live.SetItem(index, live[index] with { LastSeen = now, Failures = 0 }), waiting), 0), true, null);
+                return new SeenResult(WithBucket(at, new Bucket(live.SetItem(index, live[index] with { LastSeen = now, Failures = 0 }), replacements), 0), true, null);
             }
 
             // The peer's address block changed, so apply the IP group limits again.
-            return Removed(peer).Seen(peer, group, now);
+            return Remove(peer).MarkSeen(peer, group, now);
         }
 
         var entry = new RoutingEntry(peer, group, now, default, 0);
-        var others = waiting.RemoveAll(e => e.Peer == peer);
-        if (!Allows(group, new Bucket(live, others), at))
+        var others = replacements.RemoveAll(e => e.Peer == peer);
+        if (!IsWithinIpGroupLimits(group, new Bucket(live, others), at))
         {
-            return new SeenResult(With(at, new Bucket(live, others), 0), false, null);
+            return new SeenResult(WithBucket(at, new Bucket(live, others), 0), false, null);
         }
 
         if (live.Length < _limits.BucketSize)
         {
-            return new SeenResult(With(at, new Bucket(live.Add(entry), others), 1), true, null);
+            return new SeenResult(WithBucket(at, new Bucket(live.Add(entry), others), 1), true, null);
         }
 
         others = others.Length < _limits.BucketSize ? others : others.RemoveAt(0);
-        return new SeenResult(With(at, new Bucket(live, others.Add(entry)), 0), false, live.MinBy(e => e.LastSeen));
+        return new SeenResult(WithBucket(at, new Bucket(live, others.Add(entry)), 0), false, live.MinBy(e => e.LastSeen));
     }
 
     /// <summary>Records that a peer's response contained closer peers.</summary>
-    public RoutingTable Useful(PeerId peer, DateTimeOffset now)
+    public RoutingTable MarkUseful(PeerId peer, DateTimeOffset now)
     {
         var (at, index) = Find(peer);
         return index < 0
             ? this
-            : With(at, _buckets[at] with { Live = _buckets[at].Live.SetItem(index, _buckets[at].Live[index] with { LastUseful = now }) }, 0);
+            : WithBucket(at, _buckets[at] with { Live = _buckets[at].Live.SetItem(index, _buckets[at].Live[index] with { LastUseful = now }) }, 0);
     }
 
     /// <summary>Records that a peer did not respond. At the failure limit, the peer is removed and the newest replacement is promoted.</summary>
-    public RoutingTable Failed(PeerId peer)
+    public RoutingTable MarkFailed(PeerId peer)
     {
         var (at, index) = Find(peer);
         if (index < 0)
@@ -131,27 +131,27 @@ internal sealed class RoutingTable
             return this;
         }
 
-        var (live, waiting) = _buckets[at];
+        var (live, replacements) = _buckets[at];
         var entry = live[index] with { Failures = live[index].Failures + 1 };
-        return entry.Failures < _limits.MaxFailures ? With(at, new Bucket(live.SetItem(index, entry), waiting), 0) : Removed(peer);
+        return entry.Failures < _limits.MaxFailures ? WithBucket(at, new Bucket(live.SetItem(index, entry), replacements), 0) : Remove(peer);
     }
 
     /// <summary>Returns a table without the peer, promoting the newest replacement.</summary>
-    public RoutingTable Removed(PeerId peer)
+    public RoutingTable Remove(PeerId peer)
     {
         var (at, index) = Find(peer);
         if (index < 0)
         {
-            return at >= _buckets.Length ? this : With(at, _buckets[at] with { Waiting = _buckets[at].Waiting.RemoveAll(e => e.Peer == peer) }, 0);
+            return at >= _buckets.Length ? this : WithBucket(at, _buckets[at] with { Replacements = _buckets[at].Replacements.RemoveAll(e => e.Peer == peer) }, 0);
         }
 
-        var (live, waiting) = _buckets[at];
+        var (live, replacements) = _buckets[at];
         live = live.RemoveAt(index);
-        return waiting.IsEmpty ? With(at, new Bucket(live, waiting), -1) : With(at, new Bucket(live.Add(waiting[^1]), waiting.RemoveAt(waiting.Length - 1)), 0);
+        return replacements.IsEmpty ? WithBucket(at, new Bucket(live, replacements), -1) : WithBucket(at, new Bucket(live.Add(replacements[^1]), replacements.RemoveAt(replacements.Length - 1)), 0);
     }
 
     /// <summary>Returns the peers closest to <paramref name="target"/>, closest first.</summary>
-    public IReadOnlyList<PeerId> Closest(DhtKey target, int count)
+    public IReadOnlyList<PeerId> GetClosest(DhtKey target, int count)
     {
         // The target's bucket and all deeper buckets are closer than any shallower bucket. Shallower buckets follow in descending order.
         var at = Math.Min(_self.CommonPrefixLength(target), DhtKey.Bits - 1);
@@ -182,34 +182,34 @@ internal sealed class RoutingTable
         }
     }
 
-    private static int CountOf(AddressBlock group, Bucket bucket) => bucket.Live.Count(e => e.Group == group) + bucket.Waiting.Count(e => e.Group == group);
+    private static int CountInGroup(AddressBlock group, Bucket bucket) => bucket.Live.Count(e => e.Group == group) + bucket.Replacements.Count(e => e.Group == group);
 
-    private bool Allows(AddressBlock? group, Bucket bucket, int at)
+    private bool IsWithinIpGroupLimits(AddressBlock? group, Bucket bucket, int at)
     {
         if (group is not { } g)
         {
             return true;
         }
 
-        var here = CountOf(g, bucket);
-        return here < _limits.MaxPerIpGroupAndBucket && here + _buckets.Where((_, i) => i != at).Sum(b => CountOf(g, b)) < _limits.MaxPerIpGroup;
+        var inBucket = CountInGroup(g, bucket);
+        return inBucket < _limits.MaxPerIpGroupPerBucket && inBucket + _buckets.Where((_, i) => i != at).Sum(b => CountInGroup(g, b)) < _limits.MaxPerIpGroup;
     }
 
     private Bucket BucketAt(int at) => at < _buckets.Length ? _buckets[at] : Empty;
 
     private (int At, int Index) Find(PeerId peer)
     {
-        var at = _self.CommonPrefixLength(DhtKey.Of(peer));
+        var at = _self.CommonPrefixLength(DhtKey.From(peer));
         return (at, at < _buckets.Length ? _buckets[at].Live.FindIndex(e => e.Peer == peer) : -1);
     }
 
-    private RoutingTable With(int at, Bucket bucket, int added)
+    private RoutingTable WithBucket(int at, Bucket bucket, int added)
     {
         var buckets = at < _buckets.Length ? _buckets : _buckets.AddRange(Enumerable.Repeat(Empty, at + 1 - _buckets.Length));
         return new(_self, _limits, buckets.SetItem(at, bucket), Count + added);
     }
 
-    private readonly record struct Bucket(ImmutableArray<RoutingEntry> Live, ImmutableArray<RoutingEntry> Waiting);
+    private readonly record struct Bucket(ImmutableArray<RoutingEntry> Live, ImmutableArray<RoutingEntry> Replacements);
 }
 
 /// <summary>Adds a predicate search to <see cref="ImmutableArray{T}"/>.</summary>

@@ -21,7 +21,7 @@ internal sealed class StreamPool : IAsyncDisposable
     public StreamPool(int maxStreams, TimeSpan maxIdle, TimeProvider time)
     {
         (_maxStreams, _maxIdle, _time) = (maxStreams, maxIdle, time);
-        _sweep = time.CreateTimer(_ => _ = CloseAsync(Late()), null, maxIdle, maxIdle);
+        _sweep = time.CreateTimer(_ => _ = CloseAsync(RemoveExpired()), null, maxIdle, maxIdle);
     }
 
     /// <summary>Removes and returns the idle stream to a peer, or returns null if there is none.</summary>
@@ -79,13 +79,13 @@ internal sealed class StreamPool : IAsyncDisposable
         }
     }
 
-    private List<IPeerStream> Late()
+    private List<IPeerStream> RemoveExpired()
     {
         lock (_gate)
         {
-            var late = _idle.Where(i => _time.GetUtcNow() - i.Value.Since >= _maxIdle).ToList();
-            late.ForEach(i => _idle.Remove(i.Key));
-            return [.. late.Select(i => i.Value.Stream)];
+            var expired = _idle.Where(i => _time.GetUtcNow() - i.Value.Since >= _maxIdle).ToList();
+            expired.ForEach(i => _idle.Remove(i.Key));
+            return [.. expired.Select(i => i.Value.Stream)];
         }
     }
 }

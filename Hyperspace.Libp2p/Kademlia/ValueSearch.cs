@@ -15,7 +15,7 @@ internal sealed class ValueSearch
     private readonly KademliaMaintenance _maintenance;
     private readonly KademliaOptions _options;
     private readonly TimeProvider _time;
-    private readonly List<(PeerId Peer, ReadOnlyMemory<byte> Value)> _held = [];
+    private readonly List<(PeerId Peer, ReadOnlyMemory<byte> Value)> _received = [];
     private (PeerId? From, ReadOnlyMemory<byte> Value)? _best;
 
     private ValueSearch(
@@ -28,24 +28,24 @@ internal sealed class ValueSearch
     ) => (_key, _validator, _node, _maintenance, _options, _time) = (key, validator, node, maintenance, options, time);
 
     /// <summary>Creates a search without starting it. Returns null if the key is too long or has no validator.</summary>
-    public static ValueSearch? For(ReadOnlyMemory<byte> key, KademliaNode node, KademliaMaintenance maintenance, KademliaOptions options, TimeProvider time) =>
-        key.Length <= options.MaxKeyBytes && node.Locked(s => s.ValidatorOf(key.Span)) is { } validator
+    public static ValueSearch? Create(ReadOnlyMemory<byte> key, KademliaNode node, KademliaMaintenance maintenance, KademliaOptions options, TimeProvider time) =>
+        key.Length <= options.MaxKeyBytes && node.WithLock(s => s.GetValidator(key.Span)) is { } validator
             ? new ValueSearch(key, validator, node, maintenance, options, time)
             : null;
 
     /// <summary>Runs the search and returns the best value, or null if none is found.</summary>
-    /// <param name="better">Called for each value that is better than all previous values.</param>
+    /// <param name="onBetterValue">Called for each value that is better than all previous values.</param>
     /// <param name="cancellationToken">Cancels the search.</param>
-    public async Task<ReadOnlyMemory<byte>?> RunAsync(Action<ReadOnlyMemory<byte>>? better, CancellationToken cancellationToken)
+    public async Task<ReadOnlyMemory<byte>?> RunAsync(Action<ReadOnlyMemory<byte>>? onBetterValue, CancellationToken cancellationToken)
     {
-        var own = _node.Locked(s => s.Held(_key.Span, _time.GetUtcNow()))?.Value;
-        if (own is { } value)
+        var localValue = _node.WithLock(s => s.GetStoredRecord(_key.Span, _time.GetUtcNow()))?.Value;
+        if (localValue is { } value)
         {
-            Consider(null, value, better);
+            UpdateBest(null, value, onBetterValue);
         }
 
-        await _node.LookupAsync(_key, KademliaMessages.GetValue(_key.Span), IsGood, Collect, cancellationToken).ConfigureAwait(false);
-        Correct(own);
+        await _node.LookupAsync(_key, KademliaMessages.GetValue(_key.Span), IsValidReply, Collect, cancellationToken).ConfigureAwait(false);
+        CorrectEntries(localValue);
         return _best?.Value;
 
         void Collect(LookupReply reply, KademliaLookup lookup)
@@ -55,43 +55,43 @@ internal sealed class ValueSearch
                 return;
             }
 
-            _held.Add((reply.Peer, record.Value.Memory));
-            Consider(reply.Peer, record.Value.Memory, better);
-            if (_held.Count >= _options.Quorum)
+            _received.Add((reply.Peer, record.Value.Memory));
+            UpdateBest(reply.Peer, record.Value.Memory, onBetterValue);
+            if (_received.Count >= _options.Quorum)
             {
                 lookup.Stop();
             }
 
-            lookup.StopAfter(_options.Timeout);
+            lookup.StopAfter(_options.ResultGracePeriod);
         }
     }
 
-    private bool IsGood(Message reply) =>
+    private bool IsValidReply(Message reply) =>
         reply.Record is not { } record
         || (record.Key.Span.SequenceEqual(_key.Span) && record.Value.Length <= _options.MaxRecordBytes && _validator.IsValid(_key.Span, record.Value.Span));
 
-    private void Consider(PeerId? from, ReadOnlyMemory<byte> value, Action<ReadOnlyMemory<byte>>? better)
+    private void UpdateBest(PeerId? from, ReadOnlyMemory<byte> value, Action<ReadOnlyMemory<byte>>? onBetterValue)
     {
         if (_best is not { } best || (!best.Value.Span.SequenceEqual(value.Span) && _validator.Select(_key.Span, [best.Value, value]) == 1))
         {
             _best = (from, value);
-            better?.Invoke(value);
+            onBetterValue?.Invoke(value);
         }
     }
 
     // Send the best value to peers that store a worse one, so that later queries find it sooner.
-    private void Correct(ReadOnlyMemory<byte>? own)
+    private void CorrectEntries(ReadOnlyMemory<byte>? localValue)
     {
         if (_best is not { } best)
         {
             return;
         }
 
-        if (own is not null && best.From is not null)
+        if (localValue is not null && best.From is not null)
         {
-            _node.Locked(s => s.Put(_key, best.Value, best.From, _time.GetUtcNow()));
+            _node.WithLock(s => s.Put(_key, best.Value, best.From, _time.GetUtcNow()));
         }
 
-        _maintenance.Correct(_key, best.Value, [.. _held.Where(h => !h.Value.Span.SequenceEqual(best.Value.Span)).Select(h => h.Peer)]);
+        _maintenance.UpdateStalePeers(_key, best.Value, [.. _received.Where(h => !h.Value.Span.SequenceEqual(best.Value.Span)).Select(h => h.Peer)]);
     }
 }

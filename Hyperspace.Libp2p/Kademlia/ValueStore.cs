@@ -8,14 +8,14 @@ namespace Hyperspace.Libp2p.Kademlia;
 internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
 {
     private readonly Dictionary<DhtKey, Entry> _entries = [];
-    private readonly Share _all = new();
-    private readonly Dictionary<PeerId, Share> _bySource = [];
+    private readonly Usage _total = new();
+    private readonly Dictionary<PeerId, Usage> _bySource = [];
 
     /// <summary>The number of stored records, including pinned records.</summary>
     public int Count => _entries.Count;
 
     /// <summary>The total size of the keys and values stored for other peers, in bytes.</summary>
-    public long Bytes => _all.Bytes;
+    public long Bytes => _total.Bytes;
 
     /// <summary>Adds or replaces a record. Returns false if the record was evicted immediately because of its distance.</summary>
     /// <param name="key">The key.</param>
@@ -24,22 +24,22 @@ internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
     /// <param name="now">The current time.</param>
     public bool Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, PeerId? source, DateTimeOffset now)
     {
-        var distance = DhtKey.Of(key).DistanceTo(self);
-        var stays = source is null || (_entries.TryGetValue(distance, out var old) && old.Source is null);
-        var entry = new Entry(value.ToArray(), key.Length + value.Length, now, stays ? null : source);
+        var distance = DhtKey.From(key).DistanceTo(self);
+        var isPinned = source is null || (_entries.TryGetValue(distance, out var old) && old.Source is null);
+        var entry = new Entry(value.ToArray(), key.Length + value.Length, now, isPinned ? null : source);
         Remove(distance);
         _entries[distance] = entry;
         if (entry.Source is { } from)
         {
-            if (!_bySource.TryGetValue(from, out var own))
+            if (!_bySource.TryGetValue(from, out var sourceUsage))
             {
-                _bySource[from] = own = new Share();
+                _bySource[from] = sourceUsage = new Usage();
             }
 
-            own.Add(distance, entry.Size);
-            _all.Add(distance, entry.Size);
-            Trim(own, limits.MaxRecordsPerPeer, limits.MaxBytesPerPeer);
-            Trim(_all, limits.MaxRecords, limits.MaxBytes);
+            sourceUsage.Add(distance, entry.Size);
+            _total.Add(distance, entry.Size);
+            Trim(sourceUsage, limits.MaxRecordsPerPeer, limits.MaxBytesPerPeer);
+            Trim(_total, limits.MaxRecords, limits.MaxBytes);
         }
 
         return _entries.ContainsKey(distance);
@@ -47,19 +47,19 @@ internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
 
     /// <summary>Returns a record's value and receive time, or null if the record is absent or expired.</summary>
     public (ReadOnlyMemory<byte> Value, DateTimeOffset ReceivedAt)? Get(ReadOnlySpan<byte> key, DateTimeOffset now) =>
-        _entries.TryGetValue(DhtKey.Of(key).DistanceTo(self), out var entry) && entry.IsAlive(now, limits.TimeToLive) ? (entry.Value, entry.ReceivedAt) : null;
+        _entries.TryGetValue(DhtKey.From(key).DistanceTo(self), out var entry) && entry.IsAlive(now, limits.TimeToLive) ? (entry.Value, entry.ReceivedAt) : null;
 
     /// <summary>Removes a record.</summary>
-    public void Remove(ReadOnlySpan<byte> key) => Remove(DhtKey.Of(key).DistanceTo(self));
+    public void Remove(ReadOnlySpan<byte> key) => Remove(DhtKey.From(key).DistanceTo(self));
 
     /// <summary>Removes expired records.</summary>
     public void Expire(DateTimeOffset now) => _entries.Where(e => !e.Value.IsAlive(now, limits.TimeToLive)).Select(e => e.Key).ToList().ForEach(Remove);
 
-    private void Trim(Share share, int maxRecords, long maxBytes)
+    private void Trim(Usage usage, int maxRecords, long maxBytes)
     {
-        while (share.Count > maxRecords || share.Bytes > maxBytes)
+        while (usage.Count > maxRecords || usage.Bytes > maxBytes)
         {
-            Remove(share.Farthest);
+            Remove(usage.Farthest);
         }
     }
 
@@ -70,16 +70,16 @@ internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
             return;
         }
 
-        _all.Remove(distance, old.Size);
-        var own = _bySource[source];
-        own.Remove(distance, old.Size);
-        if (own.Count == 0)
+        _total.Remove(distance, old.Size);
+        var sourceUsage = _bySource[source];
+        sourceUsage.Remove(distance, old.Size);
+        if (sourceUsage.Count == 0)
         {
             _bySource.Remove(source);
         }
     }
 
-    private sealed class Share
+    private sealed class Usage
     {
         private readonly SortedSet<DhtKey> _records = [];
 

@@ -27,7 +27,7 @@ public sealed class PublicKey : IEquatable<PublicKey>
 
     /// <summary>Parses a public key from libp2p's protobuf encoding (36 bytes for Ed25519).</summary>
     /// <exception cref="FormatException">The key type is not supported, or the bytes are malformed.</exception>
-    public static PublicKey FromProtobuf(ReadOnlySpan<byte> encoded) => FromRaw(RawOf(encoded));
+    public static PublicKey FromProtobuf(ReadOnlySpan<byte> encoded) => FromRaw(ExtractRawKey(encoded));
 
     /// <summary>Returns libp2p's deterministic protobuf encoding: <c>08 01 12 20</c> followed by the 32 key bytes.</summary>
     public byte[] ToProtobuf() => [.. Ed25519Prefix, .. _raw];
@@ -38,7 +38,7 @@ public sealed class PublicKey : IEquatable<PublicKey>
 
     /// <summary>Validates a protobuf-encoded public key without retaining it.</summary>
     /// <exception cref="FormatException">The key is invalid, as described for <see cref="FromProtobuf"/>.</exception>
-    internal static void ThrowIfNoKey(ReadOnlySpan<byte> encoded) => Import(RawOf(encoded));
+    internal static void ThrowIfInvalid(ReadOnlySpan<byte> encoded) => Import(ExtractRawKey(encoded));
 
     /// <inheritdoc/>
     public bool Equals(PublicKey? other) => other is not null && _raw.AsSpan().SequenceEqual(other._raw);
@@ -49,7 +49,7 @@ public sealed class PublicKey : IEquatable<PublicKey>
     /// <inheritdoc/>
     public override int GetHashCode() => BitConverter.ToInt32(_raw, 0);
 
-    private static ReadOnlySpan<byte> RawOf(ReadOnlySpan<byte> encoded) =>
+    private static ReadOnlySpan<byte> ExtractRawKey(ReadOnlySpan<byte> encoded) =>
         encoded.Length == 36 && encoded.StartsWith(Ed25519Prefix)
             ? encoded[4..]
             : throw new FormatException("Unsupported public key: expected an Ed25519 key in libp2p's 36-byte protobuf encoding.");

@@ -16,9 +16,9 @@ internal ref struct DnsReader
     public const int MaxEntries = 256;
 
     /// <summary>The maximum length of a label in a name, in bytes.</summary>
-    public const int MaxLabel = 63;
+    public const int MaxLabelLength = 63;
 
-    private const int MaxName = 255;
+    private const int MaxNameLength = 255;
 
     private readonly ReadOnlySpan<byte> _message;
     private int _position;
@@ -43,16 +43,16 @@ internal ref struct DnsReader
             throw new DnsException($"The DNS message exceeds the maximum of {MaxEntries} entries.");
         }
 
-        var asked = new List<DnsQuestion>();
+        var parsedQuestions = new List<DnsQuestion>();
         for (var i = 0; i < questions; i++)
         {
-            asked.Add(new DnsQuestion(reader.ReadName(), (DnsType)reader.Read16()));
+            parsedQuestions.Add(new DnsQuestion(reader.ReadName(), (DnsType)reader.Read16()));
             _ = reader.Read16();
         }
 
-        var answered = reader.ReadRecords(answers);
+        var parsedAnswers = reader.ReadRecords(answers);
         _ = reader.ReadRecords(authorities);
-        return new DnsMessage(isResponse, asked, answered, reader.ReadRecords(additionals));
+        return new DnsMessage(isResponse, parsedQuestions, parsedAnswers, reader.ReadRecords(additionals));
     }
 
     private List<DnsRecord> ReadRecords(int count)
@@ -119,7 +119,7 @@ internal ref struct DnsReader
         int? after = null;
         while (true)
         {
-            var length = At(at++);
+            var length = ByteAt(at++);
             if (length == 0)
             {
                 _position = after ?? at;
@@ -128,7 +128,7 @@ internal ref struct DnsReader
 
             if (length >= 0xc0)
             {
-                var target = ((length & 0x3f) << 8) | At(at++);
+                var target = ((length & 0x3f) << 8) | ByteAt(at++);
                 after ??= at;
 
                 // The target must precede every part of this name read so far, which rules out loops.
@@ -137,7 +137,7 @@ internal ref struct DnsReader
             }
 
             total += length + 1;
-            if (length > MaxLabel || total > MaxName || at + length > _message.Length)
+            if (length > MaxLabelLength || total > MaxNameLength || at + length > _message.Length)
             {
                 throw new DnsException("The DNS name is too long, is truncated, or has an unsupported label type.");
             }
@@ -147,9 +147,9 @@ internal ref struct DnsReader
         }
     }
 
-    private readonly byte At(int position) => position < _message.Length ? _message[position] : throw new DnsException("The DNS message is truncated.");
+    private readonly byte ByteAt(int position) => position < _message.Length ? _message[position] : throw new DnsException("The DNS message is truncated.");
 
-    private byte ReadByte() => At(_position++);
+    private byte ReadByte() => ByteAt(_position++);
 
     private ushort Read16()
     {

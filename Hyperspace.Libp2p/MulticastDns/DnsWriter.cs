@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p.MulticastDns;
 /// <summary>Encodes DNS messages without name compression.</summary>
 internal static class DnsWriter
 {
-    private const ushort Response = 0x8400;
+    private const ushort ResponseFlags = 0x8400;
     private const ushort InternetClass = 1;
 
     /// <summary>Encodes a message.</summary>
@@ -15,7 +15,7 @@ internal static class DnsWriter
     {
         using var stream = new MemoryStream();
         Write16(stream, 0);
-        Write16(stream, message.IsResponse ? Response : (ushort)0);
+        Write16(stream, message.IsResponse ? ResponseFlags : (ushort)0);
         Write16(stream, (ushort)message.Questions.Count);
         Write16(stream, (ushort)message.Answers.Count);
         Write16(stream, 0);
@@ -62,7 +62,7 @@ internal static class DnsWriter
         foreach (var label in name.Split('.'))
         {
             ArgumentException.ThrowIfNullOrEmpty(label, nameof(name));
-            WriteText(stream, label, DnsReader.MaxLabel);
+            WriteText(stream, label, DnsReader.MaxLabelLength);
         }
 
         stream.WriteByte(0);

@@ -15,7 +15,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
 {
     private const int InstanceLength = 40;
     private const string InstanceAlphabet = "abcdefghijklmnopqrstuvwxyz0123456789";
-    private static readonly TimeSpan RedialAfter = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RedialInterval = TimeSpan.FromMinutes(1);
 
     private readonly ISwitch _switch;
     private readonly MdnsOptions _options;
@@ -23,11 +23,11 @@ public sealed class MdnsDiscovery : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly Lock _gate = new();
     private readonly MdnsResponder _responder;
-    private readonly RequestRates<IPAddress> _rates;
+    private readonly KeyedRateLimiter<IPAddress> _rateLimiter;
     private readonly Dictionary<PeerId, DateTimeOffset> _dialed = [];
     private readonly SemaphoreSlim _dials = new(MdnsLimits.MaxDials);
     private readonly SemaphoreSlim _sending = new(1);
-    private readonly SemaphoreSlim _answers = new(0);
+    private readonly SemaphoreSlim _responseRequested = new(0);
     private readonly CancellationTokenSource _stop = new();
     private readonly Socket _socket;
     private readonly IPAddress[] _interfaces;
@@ -37,8 +37,8 @@ public sealed class MdnsDiscovery : IAsyncDisposable
     {
         (_switch, _options, _time, _logger, _socket, _interfaces) = (peers, options, time, logger, socket, interfaces);
         _responder = new MdnsResponder(peers.LocalPeer, options.ServiceName, RandomNumberGenerator.GetString(InstanceAlphabet, InstanceLength));
-        _rates = new RequestRates<IPAddress>(options.PacketsPerMinutePerHost, MdnsLimits.MaxHosts);
-        _running = Task.WhenAll(Task.Run(ReceiveAsync), Task.Run(AskAsync), Task.Run(AnswerAsync));
+        _rateLimiter = new KeyedRateLimiter<IPAddress>(options.PacketsPerMinutePerHost, MdnsLimits.MaxHosts);
+        _running = Task.WhenAll(Task.Run(ReceiveLoopAsync), Task.Run(QueryLoopAsync), Task.Run(RespondLoopAsync));
     }
 
     /// <summary>Starts sending queries and responding to other peers' queries.</summary>
@@ -58,7 +58,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
             socket.Bind(new IPEndPoint(IPAddress.Any, options.Port));
             socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.MulticastTimeToLive, 255);
             socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.MulticastLoopback, true);
-            var joined = Interfaces(options).Where(i => Joins(socket, options.Group, i)).ToArray();
+            var joined = GetInterfaceAddresses(options).Where(i => TryJoinGroup(socket, options.Group, i)).ToArray();
             return joined.Length > 0
                 ? new MdnsDiscovery(peers, options, time ?? TimeProvider.System, logger ?? NullLogger<MdnsDiscovery>.Instance, socket, joined)
                 : throw new IOException("No network interface could join the mDNS multicast group.");
@@ -88,7 +88,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         _socket.Dispose();
     }
 
-    private static IEnumerable<IPAddress> Interfaces(MdnsOptions options) =>
+    private static IEnumerable<IPAddress> GetInterfaceAddresses(MdnsOptions options) =>
         options.Interfaces.Count > 0
             ? options.Interfaces
             : NetworkInterface
@@ -98,7 +98,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
                 .Select(a => a.Address)
                 .Where(a => a.AddressFamily == AddressFamily.InterNetwork);
 
-    private static bool Joins(Socket socket, IPAddress group, IPAddress local)
+    private static bool TryJoinGroup(Socket socket, IPAddress group, IPAddress local)
     {
         try
         {
@@ -111,16 +111,16 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         }
     }
 
-    private async Task ReceiveAsync()
+    private async Task ReceiveLoopAsync()
     {
         var buffer = new byte[DnsReader.MaxLength];
-        var anyone = new IPEndPoint(IPAddress.Any, 0);
+        var anyEndpoint = new IPEndPoint(IPAddress.Any, 0);
         while (true)
         {
             try
             {
-                var received = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, anyone, _stop.Token).ConfigureAwait(false);
-                Take(buffer.AsSpan(0, received.ReceivedBytes), ((IPEndPoint)received.RemoteEndPoint).Address);
+                var received = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, anyEndpoint, _stop.Token).ConfigureAwait(false);
+                OnReceived(buffer.AsSpan(0, received.ReceivedBytes), ((IPEndPoint)received.RemoteEndPoint).Address);
             }
             catch (SocketException e)
             {
@@ -134,12 +134,12 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         }
     }
 
-    private void Take(ReadOnlySpan<byte> packet, IPAddress source)
+    private void OnReceived(ReadOnlySpan<byte> packet, IPAddress source)
     {
-        IReadOnlyList<FoundPeer> found;
+        IReadOnlyList<MdnsDiscoveredPeer> found;
         lock (_gate)
         {
-            if (!_rates.TryTake(source, _time.GetUtcNow()))
+            if (!_rateLimiter.TryTake(source, _time.GetUtcNow()))
             {
                 return;
             }
@@ -154,41 +154,41 @@ public sealed class MdnsDiscovery : IAsyncDisposable
                 return;
             }
 
-            if (_responder.AnswerDue is not null && _answers.CurrentCount == 0)
+            if (_responder.ResponseDueAt is not null && _responseRequested.CurrentCount == 0)
             {
-                _answers.Release();
+                _responseRequested.Release();
             }
         }
 
         foreach (var peer in found)
         {
-            Take(peer);
+            OnReceived(peer);
         }
     }
 
     /// <summary>Sends each response when it is due, without blocking the receive loop.</summary>
-    private async Task AnswerAsync()
+    private async Task RespondLoopAsync()
     {
         try
         {
             while (true)
             {
-                await _answers.WaitAsync(_stop.Token).ConfigureAwait(false);
+                await _responseRequested.WaitAsync(_stop.Token).ConfigureAwait(false);
                 TimeSpan wait;
                 lock (_gate)
                 {
-                    var due = (_responder.AnswerDue ?? DateTimeOffset.MinValue) - _time.GetUtcNow();
+                    var due = (_responder.ResponseDueAt ?? DateTimeOffset.MinValue) - _time.GetUtcNow();
                     wait = due > TimeSpan.Zero ? due : TimeSpan.Zero;
                 }
 
                 await Task.Delay(wait, _time, _stop.Token).ConfigureAwait(false);
-                byte[]? answer;
+                byte[]? response;
                 lock (_gate)
                 {
-                    answer = _responder.Answer(_switch.ListenAddresses, _time.GetUtcNow());
+                    response = _responder.CreateResponse(_switch.ListenAddresses, _time.GetUtcNow());
                 }
 
-                await SendAsync(answer).ConfigureAwait(false);
+                await SendAsync(response).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException)
@@ -197,13 +197,13 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         }
     }
 
-    private async Task AskAsync()
+    private async Task QueryLoopAsync()
     {
         try
         {
             while (true)
             {
-                await SendAsync(_responder.Query()).ConfigureAwait(false);
+                await SendAsync(_responder.CreateQuery()).ConfigureAwait(false);
                 await Task.Delay(_options.QueryInterval, _time, _stop.Token).ConfigureAwait(false);
             }
         }
@@ -243,12 +243,12 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         }
     }
 
-    private void Take(FoundPeer found)
+    private void OnReceived(MdnsDiscoveredPeer found)
     {
         var now = _time.GetUtcNow();
         lock (_gate)
         {
-            if (_dialed.TryGetValue(found.Peer, out var at) && now - at < RedialAfter)
+            if (_dialed.TryGetValue(found.Peer, out var at) && now - at < RedialInterval)
             {
                 return;
             }
@@ -267,7 +267,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         }
     }
 
-    private async Task DialAsync(FoundPeer found)
+    private async Task DialAsync(MdnsDiscoveredPeer found)
     {
         try
         {

@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p.MulticastDns;
 /// <summary>A peer discovered through mDNS, with its advertised addresses.</summary>
 /// <param name="Peer">The peer id, which is unverified until the peer is dialed.</param>
 /// <param name="Addresses">The peer's addresses, without the <c>/p2p</c> component.</param>
-internal sealed record FoundPeer(PeerId Peer, IReadOnlyList<Multiaddr> Addresses);
+internal sealed record MdnsDiscoveredPeer(PeerId Peer, IReadOnlyList<Multiaddr> Addresses);
 
 /// <summary>
 /// The mDNS discovery logic, without sockets (libp2p/specs discovery/mdns). Parses packets, and schedules and builds responses. Responses are multicast, so one
@@ -19,66 +19,66 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
 {
     private const string Prefix = "dnsaddr=";
     private const uint Ttl = 120;
-    private const int MaxText = 255;
+    private const int MaxTextLength = 255;
     private const int MaxAddresses = 16;
-    private static readonly TimeSpan AnswerPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinResponseInterval = TimeSpan.FromSeconds(1);
 
-    private DateTimeOffset _mayAnswerAt = DateTimeOffset.MinValue;
-    private bool _asked;
+    private DateTimeOffset _nextResponseAt = DateTimeOffset.MinValue;
+    private bool _hasPendingQuery;
 
     /// <summary>Creates the query packet for the service.</summary>
-    public byte[] Query() => DnsWriter.Write(new DnsMessage(false, [new DnsQuestion(serviceName, DnsType.Pointer)], [], []));
+    public byte[] CreateQuery() => DnsWriter.Write(new DnsMessage(false, [new DnsQuestion(serviceName, DnsType.Pointer)], [], []));
 
     /// <summary>Parses a packet and returns the peers that it advertises. A query for the service schedules a response.</summary>
     /// <param name="packet">The packet.</param>
     /// <param name="source">The sender's IP address. A public address in the packet is accepted only if it matches the sender's.</param>
     /// <exception cref="DnsException">The packet is not a valid DNS message.</exception>
-    public IReadOnlyList<FoundPeer> Receive(ReadOnlySpan<byte> packet, IPAddress source)
+    public IReadOnlyList<MdnsDiscoveredPeer> Receive(ReadOnlySpan<byte> packet, IPAddress source)
     {
         var message = DnsReader.Read(packet);
         if (!message.IsResponse)
         {
-            _asked |= message.Questions.Any(q => q.Type == DnsType.Pointer && Is(q.Name, serviceName));
+            _hasPendingQuery |= message.Questions.Any(q => q.Type == DnsType.Pointer && NamesEqual(q.Name, serviceName));
             return [];
         }
 
-        string[] instances = [.. message.Answers.Where(r => r.Target is not null && Is(r.Name, serviceName)).Select(r => r.Target!)];
+        string[] instances = [.. message.Answers.Where(r => r.Target is not null && NamesEqual(r.Name, serviceName)).Select(r => r.Target!)];
         return
         [
             .. message
                 .Answers.Concat(message.Additionals)
-                .Where(r => instances.Any(i => Is(i, r.Name)))
+                .Where(r => instances.Any(i => NamesEqual(i, r.Name)))
                 .SelectMany(r => r.Texts)
                 .Where(t => t.StartsWith(Prefix, StringComparison.Ordinal))
                 .Take(MaxAddresses)
                 .Select(t => Multiaddr.TryParse(t[Prefix.Length..], out var address) ? address : null)
                 .OfType<Multiaddr>()
-                .Where(a => a.PeerId is { } peer && peer != local && IpGroup.IpOf(a) is { } ip && (!PublicAddress.Is(ip) || ip.Equals(source)))
+                .Where(a => a.PeerId is { } peer && peer != local && IpGroup.GetIpAddress(a) is { } ip && (!PublicAddress.IsPublic(ip) || ip.Equals(source)))
                 .GroupBy(a => a.PeerId!, a => a.WithoutPeer())
-                .Select(g => new FoundPeer(g.Key, [.. g.Distinct()])),
+                .Select(g => new MdnsDiscoveredPeer(g.Key, [.. g.Distinct()])),
         ];
     }
 
     /// <summary>The earliest time to send the pending response, or null if no query is pending.</summary>
-    public DateTimeOffset? AnswerDue => _asked ? _mayAnswerAt : null;
+    public DateTimeOffset? ResponseDueAt => _hasPendingQuery ? _nextResponseAt : null;
 
     /// <summary>Creates the response packet, or returns null if no response is due or there is no address to advertise.</summary>
     /// <param name="listening">This peer's listen addresses.</param>
     /// <param name="now">The current time.</param>
-    public byte[]? Answer(IReadOnlyList<Multiaddr> listening, DateTimeOffset now)
+    public byte[]? CreateResponse(IReadOnlyList<Multiaddr> listening, DateTimeOffset now)
     {
-        if (!_asked || now < _mayAnswerAt)
+        if (!_hasPendingQuery || now < _nextResponseAt)
         {
             return null;
         }
 
-        _asked = false;
+        _hasPendingQuery = false;
         string[] texts =
         [
             .. listening
-                .Where(a => IpGroup.IpOf(a) is { } ip && !PublicAddress.Is(ip) && !a.IsRelayed)
+                .Where(a => IpGroup.GetIpAddress(a) is { } ip && !PublicAddress.IsPublic(ip) && !a.IsRelayed)
                 .Select(a => $"{Prefix}{a.WithPeer(local)}")
-                .Where(t => t.Length <= MaxText)
+                .Where(t => t.Length <= MaxTextLength)
                 .Take(MaxAddresses),
         ];
         if (texts.Length == 0)
@@ -86,10 +86,10 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
             return null;
         }
 
-        _mayAnswerAt = now + AnswerPause;
+        _nextResponseAt = now + MinResponseInterval;
         var name = $"{instance}.{serviceName}";
         return DnsWriter.Write(new DnsMessage(true, [], [DnsRecord.Pointer(serviceName, Ttl, name)], [DnsRecord.Text(name, Ttl, texts)]));
     }
 
-    private static bool Is(string a, string b) => string.Equals(a, b, StringComparison.OrdinalIgnoreCase);
+    private static bool NamesEqual(string a, string b) => string.Equals(a, b, StringComparison.OrdinalIgnoreCase);
 }

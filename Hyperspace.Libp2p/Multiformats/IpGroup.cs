@@ -11,10 +11,10 @@ public static class IpGroup
     private const int HostBytes = 8;
 
     /// <summary>Returns the IP group of a multiaddr, or null for a DNS or relay address, which does not reveal the remote peer's IP address.</summary>
-    public static IPAddress? Of(Multiaddr address) => !address.IsRelayed && IpOf(address) is { } ip ? Of(ip) : null;
+    public static IPAddress? From(Multiaddr address) => !address.IsRelayed && GetIpAddress(address) is { } ip ? From(ip) : null;
 
     /// <summary>Returns the IP group of an IP address.</summary>
-    public static IPAddress Of(IPAddress ip)
+    public static IPAddress From(IPAddress ip)
     {
         ip = ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip;
         if (ip.AddressFamily != AddressFamily.InterNetworkV6)
@@ -28,7 +28,7 @@ public static class IpGroup
     }
 
     /// <summary>Returns the IP address at the start of a multiaddr, or null if there is none. For a relay address, this is the relay's IP address.</summary>
-    public static IPAddress? IpOf(Multiaddr address) =>
+    public static IPAddress? GetIpAddress(Multiaddr address) =>
         address.Components is [{ Protocol: "ip4" or "ip6", Value: { } text }, ..] && IPAddress.TryParse(text, out var ip)
             ? ip.IsIPv4MappedToIPv6
                 ? ip.MapToIPv4()

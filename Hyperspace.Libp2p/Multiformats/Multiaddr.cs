@@ -52,7 +52,7 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
     public bool IsRelayed => Components.Any(c => c.Protocol == "p2p-circuit");
 
     /// <summary>Returns the value of the last component with the given protocol, or null if there is none.</summary>
-    public string? ValueOf(string protocol)
+    public string? GetValue(string protocol)
     {
         for (var i = Components.Count - 1; i >= 0; i--)
         {

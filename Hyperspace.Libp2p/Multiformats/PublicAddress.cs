@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p.Multiformats;
 /// <summary>Distinguishes public internet addresses from special-purpose addresses (IANA special-purpose address registries).</summary>
 internal static class PublicAddress
 {
-    private static readonly IPNetwork[] Special =
+    private static readonly IPNetwork[] SpecialPurposeNetworks =
     [
         IPNetwork.Parse("0.0.0.0/8"),
         IPNetwork.Parse("10.0.0.0/8"),
@@ -28,6 +28,6 @@ internal static class PublicAddress
     private static readonly IPNetwork Documentation6 = IPNetwork.Parse("2001:db8::/32");
 
     /// <summary>Returns whether the address is publicly routable.</summary>
-    public static bool Is(IPAddress ip) =>
-        ip.AddressFamily == AddressFamily.InterNetworkV6 ? Global6.Contains(ip) && !Documentation6.Contains(ip) : !Array.Exists(Special, n => n.Contains(ip));
+    public static bool IsPublic(IPAddress ip) =>
+        ip.AddressFamily == AddressFamily.InterNetworkV6 ? Global6.Contains(ip) && !Documentation6.Contains(ip) : !Array.Exists(SpecialPurposeNetworks, n => n.Contains(ip));
 }

@@ -18,12 +18,12 @@ internal abstract class MultistreamNegotiation
     private readonly MultistreamToken _token = new();
 
     /// <summary>The maximum number of bytes to pass to the next receive call.</summary>
-    public int Wanted => _token.Wanted;
+    public int BytesNeeded => _token.BytesNeeded;
 
     /// <summary>Returns the bytes to send before anything is received.</summary>
     public abstract ReadOnlyMemory<byte> Start();
 
-    /// <summary>Processes up to <see cref="Wanted"/> bytes from the remote peer.</summary>
+    /// <summary>Processes up to <see cref="BytesNeeded"/> bytes from the remote peer.</summary>
     /// <exception cref="MultistreamException">The remote peer violated the protocol or rejected every proposal.</exception>
     public NegotiationStep Receive(ReadOnlySpan<byte> bytes) => _token.Push(bytes) is { } token ? Receive(token) : default;
 
@@ -99,9 +99,9 @@ internal sealed class MultistreamListener(Func<string, bool> supports) : Multist
         }
 
         // `ls` also receives `na`. Peers learn the supported protocols through Identify.
-        return ++_proposals < SwitchLimits.MultistreamProposals
+        return ++_proposals < SwitchLimits.MaxMultistreamProposals
             ? new NegotiationStep(Encode(NotAvailable), null)
-            : throw new MultistreamException($"The remote peer proposed more than {SwitchLimits.MultistreamProposals} protocols.");
+            : throw new MultistreamException($"The remote peer proposed more than {SwitchLimits.MaxMultistreamProposals} protocols.");
     }
 }
 
@@ -125,27 +125,27 @@ internal static class MultistreamExchange
         bool isStarted = false
     )
     {
-        using var late = new CancellationTokenSource(timeout, time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        using var timer = new CancellationTokenSource(timeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellationToken);
 
         // The buffer is not pooled, because a read may still be pending after a write fails.
-        var buffer = new byte[SwitchLimits.MultistreamBytes];
+        var buffer = new byte[SwitchLimits.MaxMultistreamTokenBytes];
         try
         {
             var start = isStarted ? default : negotiation.Start();
             if (!start.IsEmpty)
             {
-                await channel.WriteAsync(start, both.Token).ConfigureAwait(false);
+                await channel.WriteAsync(start, linked.Token).ConfigureAwait(false);
             }
 
             // Buffer output until no more input is immediately available, so that it is usually sent in one write.
             var toSend = new ArrayBufferWriter<byte>();
             while (true)
             {
-                var reading = channel.ReadAsync(buffer.AsMemory(0, negotiation.Wanted), both.Token);
+                var reading = channel.ReadAsync(buffer.AsMemory(0, negotiation.BytesNeeded), linked.Token);
                 if (!reading.IsCompleted && toSend.WrittenCount > 0)
                 {
-                    await channel.WriteAsync(toSend.WrittenMemory, both.Token).ConfigureAwait(false);
+                    await channel.WriteAsync(toSend.WrittenMemory, linked.Token).ConfigureAwait(false);
                     toSend.ResetWrittenCount();
                 }
 
@@ -161,14 +161,14 @@ internal static class MultistreamExchange
                 {
                     if (toSend.WrittenCount > 0)
                     {
-                        await channel.WriteAsync(toSend.WrittenMemory, both.Token).ConfigureAwait(false);
+                        await channel.WriteAsync(toSend.WrittenMemory, linked.Token).ConfigureAwait(false);
                     }
 
                     return protocol;
                 }
             }
         }
-        catch (OperationCanceledException) when (late.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (timer.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new MultistreamException($"Protocol negotiation timed out after {timeout.TotalSeconds} s.");
         }

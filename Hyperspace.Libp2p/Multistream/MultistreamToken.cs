@@ -21,15 +21,15 @@ internal sealed class MultistreamToken
     private int _bodyLength;
 
     /// <summary>The maximum number of bytes to pass to the next <see cref="Push"/> call.</summary>
-    public int Wanted => _body is null ? 1 : _body.Length - _bodyLength;
+    public int BytesNeeded => _body is null ? 1 : _body.Length - _bodyLength;
 
     /// <summary>Writes an encoded token.</summary>
     public static void Write(IBufferWriter<byte> writer, string text)
     {
         var length = Utf8.GetByteCount(text) + 1;
-        if (length > SwitchLimits.MultistreamBytes)
+        if (length > SwitchLimits.MaxMultistreamTokenBytes)
         {
-            throw new ArgumentException($"The protocol id exceeds the maximum of {SwitchLimits.MultistreamBytes - 1} bytes.", nameof(text));
+            throw new ArgumentException($"The protocol id exceeds the maximum of {SwitchLimits.MaxMultistreamTokenBytes - 1} bytes.", nameof(text));
         }
 
         Varint.Write(writer, (ulong)length);
@@ -39,7 +39,7 @@ internal sealed class MultistreamToken
         writer.Advance(length);
     }
 
-    /// <summary>Consumes up to <see cref="Wanted"/> bytes. Returns the token, or null if it is incomplete.</summary>
+    /// <summary>Consumes up to <see cref="BytesNeeded"/> bytes. Returns the token, or null if it is incomplete.</summary>
     /// <exception cref="MultistreamException">The token is too long, does not end in a newline, or is not valid UTF-8.</exception>
     public string? Push(ReadOnlySpan<byte> bytes)
     {
@@ -48,14 +48,14 @@ internal sealed class MultistreamToken
             _prefix[_prefixLength++] = bytes[0];
             switch (Varint.TryRead(_prefix.AsSpan(0, _prefixLength), out var length, out _))
             {
-                case OperationStatus.Done when length is > 0 and <= SwitchLimits.MultistreamBytes:
+                case OperationStatus.Done when length is > 0 and <= SwitchLimits.MaxMultistreamTokenBytes:
                     _body = new byte[length];
                     return null;
                 case OperationStatus.NeedMoreData when _prefixLength < _prefix.Length:
                     return null;
                 default:
                     throw new MultistreamException(
-                        $"Invalid multistream-select token length: expected 1 to {SwitchLimits.MultistreamBytes} bytes."
+                        $"Invalid multistream-select token length: expected 1 to {SwitchLimits.MaxMultistreamTokenBytes} bytes."
                     );
             }
         }

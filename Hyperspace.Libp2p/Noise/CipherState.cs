@@ -8,7 +8,7 @@ namespace Hyperspace.Libp2p.Noise;
 public sealed class NoiseException(string message, Exception? inner = null) : ProtocolViolationException(message, inner)
 {
     /// <summary>The remote peer's id if it did not match the expected id, otherwise null.</summary>
-    public PeerId? Answered { get; init; }
+    public PeerId? ActualPeer { get; init; }
 }
 
 /// <summary>
@@ -23,17 +23,17 @@ internal sealed class CipherState : IDisposable
     /// <summary>
     /// The frame length from which the platform's implementation, if available, is faster than NSec's (measured relative speed: 0.5× at 32 B, 2× at 16 KiB).
     /// </summary>
-    private const int LongFrame = 2048;
+    private const int PlatformCipherThreshold = 2048;
 
     private static readonly AeadAlgorithm Algorithm = AeadAlgorithm.ChaCha20Poly1305;
     private readonly Key _key;
-    private readonly OpenSslChaCha? _long;
+    private readonly OpenSslChaCha? _platformCipher;
     private ulong _nonce;
 
     public CipherState(ReadOnlySpan<byte> key)
     {
         _key = Key.Import(Algorithm, key, KeyBlobFormat.RawSymmetricKey);
-        _long = OpenSslChaCha.IsSupported ? new OpenSslChaCha(key) : null;
+        _platformCipher = OpenSslChaCha.IsSupported ? new OpenSslChaCha(key) : null;
     }
 
     /// <summary>
@@ -44,9 +44,9 @@ internal sealed class CipherState : IDisposable
     {
         Span<byte> nonce = stackalloc byte[12];
         NextNonce(nonce);
-        if (_long is not null && plaintext.Length >= LongFrame)
+        if (_platformCipher is not null && plaintext.Length >= PlatformCipherThreshold)
         {
-            _long.Encrypt(nonce, plaintext, ciphertext[..plaintext.Length], ciphertext[plaintext.Length..], associatedData);
+            _platformCipher.Encrypt(nonce, plaintext, ciphertext[..plaintext.Length], ciphertext[plaintext.Length..], associatedData);
         }
         else
         {
@@ -77,19 +77,19 @@ internal sealed class CipherState : IDisposable
     public void Dispose()
     {
         _key.Dispose();
-        _long?.Dispose();
+        _platformCipher?.Dispose();
     }
 
     private bool TryDecrypt(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> ciphertext, Span<byte> plaintext)
     {
-        if (_long is null || plaintext.Length < LongFrame)
+        if (_platformCipher is null || plaintext.Length < PlatformCipherThreshold)
         {
             return Algorithm.Decrypt(_key, nonce, associatedData, ciphertext, plaintext);
         }
 
         try
         {
-            _long.Decrypt(nonce, ciphertext[..plaintext.Length], ciphertext[plaintext.Length..], plaintext, associatedData);
+            _platformCipher.Decrypt(nonce, ciphertext[..plaintext.Length], ciphertext[plaintext.Length..], plaintext, associatedData);
             return true;
         }
         catch (System.Security.Cryptography.AuthenticationTagMismatchException)

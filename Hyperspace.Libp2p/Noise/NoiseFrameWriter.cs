@@ -13,7 +13,7 @@ internal sealed class NoiseFrameWriter : IDisposable
     public const int MaxPlaintext = 65535 - CipherState.TagLength;
 
     private const int PrefixLength = 2;
-    private const int SmallestBuffer = 1024;
+    private const int MinBufferSize = 1024;
     private byte[] _buffer = [];
     private int _frameStart = -1;
     private int _end;
@@ -26,21 +26,21 @@ internal sealed class NoiseFrameWriter : IDisposable
     {
         while (data.Length > 0)
         {
-            var room = _frameStart < 0 ? 0 : MaxPlaintext - (_end - _frameStart - PrefixLength);
-            if (room == 0)
+            var available = _frameStart < 0 ? 0 : MaxPlaintext - (_end - _frameStart - PrefixLength);
+            if (available == 0)
             {
                 CloseFrame();
                 Reserve(PrefixLength + CipherState.TagLength + Math.Min(data.Length, MaxPlaintext));
                 _frameStart = _end;
                 _end += PrefixLength;
-                room = MaxPlaintext;
+                available = MaxPlaintext;
             }
 
-            var taken = Math.Min(room, data.Length);
-            Reserve(taken + CipherState.TagLength);
-            data[..taken].CopyTo(_buffer.AsSpan(_end));
-            _end += taken;
-            data = data[taken..];
+            var count = Math.Min(available, data.Length);
+            Reserve(count + CipherState.TagLength);
+            data[..count].CopyTo(_buffer.AsSpan(_end));
+            _end += count;
+            data = data[count..];
         }
     }
 
@@ -91,7 +91,7 @@ internal sealed class NoiseFrameWriter : IDisposable
             return;
         }
 
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(SmallestBuffer, Math.Max(_end + count, 2 * _buffer.Length)));
+        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(MinBufferSize, Math.Max(_end + count, 2 * _buffer.Length)));
         _buffer.AsSpan(0, _end).CopyTo(larger);
         if (_buffer.Length > 0)
         {

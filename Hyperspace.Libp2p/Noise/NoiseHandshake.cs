@@ -113,10 +113,10 @@ internal sealed class NoiseHandshake : IDisposable
         _remote = key.PeerId;
         if (_expected is not null && _expected != _remote)
         {
-            throw new NoiseException($"Peer id mismatch: expected {_expected}, but the remote peer is {_remote}.") { Answered = _remote };
+            throw new NoiseException($"Peer id mismatch: expected {_expected}, but the remote peer is {_remote}.") { ActualPeer = _remote };
         }
 
-        var theirs = payload.Extensions?.StreamMuxers ?? [];
-        _muxer = _initiator ? _muxers.FirstOrDefault(theirs.Contains) : theirs.FirstOrDefault(_muxers.Contains);
+        var remoteMuxers = payload.Extensions?.StreamMuxers ?? [];
+        _muxer = _initiator ? _muxers.FirstOrDefault(remoteMuxers.Contains) : remoteMuxers.FirstOrDefault(_muxers.Contains);
     }
 }

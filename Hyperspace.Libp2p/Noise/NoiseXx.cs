@@ -17,7 +17,7 @@ internal sealed class NoiseXx : IDisposable
     private CipherState? _cipher;
     private PublicKey? _remoteEphemeral;
     private PublicKey? _remoteStatic;
-    private int _message;
+    private int _messageIndex;
 
     /// <summary>Creates the handshake state and takes ownership of both keys.</summary>
     public NoiseXx(bool initiator, Key staticKey, Key ephemeralKey, ReadOnlySpan<byte> prologue)
@@ -34,10 +34,10 @@ internal sealed class NoiseXx : IDisposable
     private static ReadOnlySpan<byte> ProtocolName => "Noise_XX_25519_ChaChaPoly_SHA256"u8;
 
     /// <summary>Whether all three handshake messages have been processed.</summary>
-    public bool IsComplete => _message == 3;
+    public bool IsComplete => _messageIndex == 3;
 
     /// <summary>Whether the local side writes the next message.</summary>
-    public bool IsOurTurn => !IsComplete && _initiator == (_message != 1);
+    public bool IsOurTurn => !IsComplete && _initiator == (_messageIndex != 1);
 
     /// <summary>The hash of the transcript so far.</summary>
     public byte[] HandshakeHash { get; private set; }
@@ -57,7 +57,7 @@ internal sealed class NoiseXx : IDisposable
         }
 
         using var message = new MemoryStream();
-        switch (_message)
+        switch (_messageIndex)
         {
             case 0:
                 WriteEphemeral(message);
@@ -75,7 +75,7 @@ internal sealed class NoiseXx : IDisposable
         }
 
         message.Write(EncryptAndHash(payload));
-        _message++;
+        _messageIndex++;
         return message.ToArray();
     }
 
@@ -88,7 +88,7 @@ internal sealed class NoiseXx : IDisposable
             throw new NoiseException("The remote peer sent a Noise handshake message out of turn.");
         }
 
-        switch (_message)
+        switch (_messageIndex)
         {
             case 0:
                 ReadEphemeral(ref message);
@@ -106,7 +106,7 @@ internal sealed class NoiseXx : IDisposable
         }
 
         var payload = DecryptAndHash(message);
-        _message++;
+        _messageIndex++;
         return payload;
     }
 
@@ -169,11 +169,11 @@ internal sealed class NoiseXx : IDisposable
         HandshakeHash = hash.GetHashAndReset();
     }
 
-    private void MixAgreement(Key ours, PublicKey theirs)
+    private void MixAgreement(Key localKey, PublicKey remoteKey)
     {
         using var secret = KeyAgreementAlgorithm.X25519.Agree(
-            ours,
-            theirs,
+            localKey,
+            remoteKey,
             new SharedSecretCreationParameters { ExportPolicy = KeyExportPolicies.AllowPlaintextExport }
         ) ?? throw new NoiseException("The remote peer's X25519 key is a low-order point.");
         var raw = secret.Export(SharedSecretBlobFormat.RawSharedSecret);

@@ -7,30 +7,30 @@ namespace Hyperspace.Libp2p.Noise;
 /// </summary>
 internal sealed class ReceiveBuffer : IDisposable
 {
-    private const int Smallest = 4 * 1024;
-    private const int Largest = 256 * 1024;
-    private const int QuietReads = 32;
-    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(Smallest);
+    private const int MinSize = 4 * 1024;
+    private const int MaxSize = 256 * 1024;
+    private const int SmallReadsBeforeShrink = 32;
+    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(MinSize);
     private int _start;
     private int _end;
-    private int _quiet;
+    private int _smallReads;
     private bool _filled;
 
     /// <summary>The received bytes that have not been consumed.</summary>
     public Span<byte> Readable => _buffer.AsSpan(_start, _end - _start);
 
     /// <summary>Returns free space for the next read. The result is never empty.</summary>
-    public Memory<byte> Writable()
+    public Memory<byte> GetWritableMemory()
     {
         var unread = _end - _start;
         var size = _buffer.Length;
-        if (unread == size || (_filled && size < Largest))
+        if (unread == size || (_filled && size < MaxSize))
         {
-            Resize(Math.Min(Math.Max(2 * size, unread + Smallest), 2 * Largest));
+            Resize(Math.Min(Math.Max(2 * size, unread + MinSize), 2 * MaxSize));
         }
-        else if (unread == 0 && _quiet >= QuietReads && size > 2 * Smallest)
+        else if (unread == 0 && _smallReads >= SmallReadsBeforeShrink && size > 2 * MinSize)
         {
-            Resize(Smallest);
+            Resize(MinSize);
         }
         else if (_start > 0 && (unread == 0 || size - _end < size / 4))
         {
@@ -42,12 +42,12 @@ internal sealed class ReceiveBuffer : IDisposable
         return _buffer.AsMemory(_end);
     }
 
-    /// <summary>Records that <paramref name="count"/> bytes were written to the memory returned by <see cref="Writable"/>.</summary>
+    /// <summary>Records that <paramref name="count"/> bytes were written to the memory returned by <see cref="GetWritableMemory"/>.</summary>
     public void Advance(int count)
     {
         _end += count;
         _filled = _end == _buffer.Length;
-        _quiet = count < _buffer.Length / 16 ? _quiet + 1 : 0;
+        _smallReads = count < _buffer.Length / 16 ? _smallReads + 1 : 0;
     }
 
     /// <summary>Consumes <paramref name="count"/> bytes from the start of the buffer.</summary>
@@ -65,14 +65,14 @@ internal sealed class ReceiveBuffer : IDisposable
 
     private void Resize(int size)
     {
-        var other = ArrayPool<byte>.Shared.Rent(size);
+        var resized = ArrayPool<byte>.Shared.Rent(size);
         var unread = _end - _start;
-        Readable.CopyTo(other);
+        Readable.CopyTo(resized);
         ArrayPool<byte>.Shared.Return(_buffer);
-        _buffer = other;
+        _buffer = resized;
         _start = 0;
         _end = unread;
-        _quiet = 0;
+        _smallReads = 0;
         _filled = false;
     }
 }

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Hyperspace.Libp2p.Noise;
 
 /// <summary>A buffered, unencrypted channel over a transport, used for multistream-select and the Noise handshake.</summary>
-internal sealed class ClearChannel(Stream transport) : IByteChannel
+internal sealed class PlaintextChannel(Stream transport) : IByteChannel
 {
     public Stream Transport { get; } = transport;
 
@@ -41,7 +41,7 @@ internal sealed class ClearChannel(Stream transport) : IByteChannel
             }
 
             int length;
-            while (!TryFrame(out length))
+            while (!HasCompleteFrame(out length))
             {
                 if (!await FillAsync(cancellationToken).ConfigureAwait(false))
                 {
@@ -56,7 +56,7 @@ internal sealed class ClearChannel(Stream transport) : IByteChannel
         return handshake.Finish();
     }
 
-    private bool TryFrame(out int length)
+    private bool HasCompleteFrame(out int length)
     {
         var readable = Received.Readable;
         length = readable.Length < 2 ? int.MaxValue : BinaryPrimitives.ReadUInt16BigEndian(readable);
@@ -65,7 +65,7 @@ internal sealed class ClearChannel(Stream transport) : IByteChannel
 
     private async ValueTask<bool> FillAsync(CancellationToken cancellationToken)
     {
-        var read = await Transport.ReadAsync(Received.Writable(), cancellationToken).ConfigureAwait(false);
+        var read = await Transport.ReadAsync(Received.GetWritableMemory(), cancellationToken).ConfigureAwait(false);
         Received.Advance(read);
         return read > 0;
     }
@@ -75,7 +75,7 @@ internal sealed class ClearChannel(Stream transport) : IByteChannel
 /// Sends and receives Noise transport frames over a stream. Supports one reader, and the caller must serialize writes. The <see cref="IByteChannel"/>
 /// implementation is used to negotiate the muxer.
 /// </summary>
-internal sealed class SecureChannel(ClearChannel clear, NoiseSession session) : IByteChannel, IDisposable
+internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session) : IByteChannel, IDisposable
 {
     private readonly ReceiveBuffer _received = clear.Received;
     private readonly Stream _transport = clear.Transport;
@@ -118,7 +118,7 @@ internal sealed class SecureChannel(ClearChannel clear, NoiseSession session) : 
     /// <summary>Reads more bytes from the transport. Returns false at the end of the stream.</summary>
     public async ValueTask<bool> FillAsync(CancellationToken cancellationToken)
     {
-        var read = await _transport.ReadAsync(_received.Writable(), cancellationToken).ConfigureAwait(false);
+        var read = await _transport.ReadAsync(_received.GetWritableMemory(), cancellationToken).ConfigureAwait(false);
         _received.Advance(read);
         return read > 0;
     }

@@ -22,11 +22,11 @@ public sealed class PerfService
     public const string Protocol = "/perf/1.0.0";
 
     /// <summary>The maximum number of bytes that the server sends on one stream (1 TiB).</summary>
-    public const ulong MaxDownload = 1UL << 40;
+    public const ulong MaxDownloadBytes = 1UL << 40;
 
-    private const int Chunk = 64 * 1024;
+    private const int ChunkSize = 64 * 1024;
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
-    private static readonly byte[] Zeros = new byte[Chunk];
+    private static readonly byte[] Zeros = new byte[ChunkSize];
     private readonly ISwitch _switch;
     private readonly TimeProvider _time;
 
@@ -39,7 +39,7 @@ public sealed class PerfService
         ArgumentNullException.ThrowIfNull(peers);
         _switch = peers;
         _time = time ?? TimeProvider.System;
-        peers.Handle(Protocol, ServeAsync, SwitchLimits.PerfStreams);
+        peers.Handle(Protocol, ServeAsync, SwitchLimits.MaxPerfStreams);
     }
 
     /// <summary>Measures an upload followed by a download over a new stream.</summary>
@@ -71,7 +71,7 @@ public sealed class PerfService
         await stream.WriteAsync(request, cancellationToken).ConfigureAwait(false);
         await SendAsync(stream, upload, null, cancellationToken).ConfigureAwait(false);
         await stream.CloseWriteAsync(cancellationToken).ConfigureAwait(false);
-        var buffer = ArrayPool<byte>.Shared.Rent(Chunk);
+        var buffer = ArrayPool<byte>.Shared.Rent(ChunkSize);
         try
         {
             var received = (ulong)await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
@@ -94,7 +94,7 @@ public sealed class PerfService
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         using var idle = new TimedCancellation(IdleTimeout, _time, cancellationToken);
-        var buffer = ArrayPool<byte>.Shared.Rent(Chunk);
+        var buffer = ArrayPool<byte>.Shared.Rent(ChunkSize);
         try
         {
             idle.Restart(IdleTimeout);
@@ -104,17 +104,17 @@ public sealed class PerfService
                 read += count > 0 ? count : throw new PerfException("The perf stream ended before the download size was received.");
             }
 
-            var wanted = BinaryPrimitives.ReadUInt64BigEndian(buffer);
-            if (wanted > MaxDownload)
+            var requested = BinaryPrimitives.ReadUInt64BigEndian(buffer);
+            if (requested > MaxDownloadBytes)
             {
-                throw new PerfException($"The requested perf download is {wanted} bytes; the maximum is {MaxDownload}.");
+                throw new PerfException($"The requested perf download is {requested} bytes; the maximum is {MaxDownloadBytes}.");
             }
 
             do
             {
                 idle.Restart(IdleTimeout);
             } while (await stream.ReadAsync(buffer, idle.Token).ConfigureAwait(false) > 0);
-            await SendAsync(stream, wanted, idle, idle.Token).ConfigureAwait(false);
+            await SendAsync(stream, requested, idle, idle.Token).ConfigureAwait(false);
         }
         finally
         {
@@ -127,7 +127,7 @@ public sealed class PerfService
         while (bytes > 0)
         {
             idle?.Restart(IdleTimeout);
-            var count = (int)Math.Min(bytes, Chunk);
+            var count = (int)Math.Min(bytes, ChunkSize);
             await stream.WriteAsync(Zeros.AsMemory(0, count), cancellationToken).ConfigureAwait(false);
             bytes -= (ulong)count;
         }

@@ -12,7 +12,7 @@ public sealed class PingService
     /// <summary>The protocol id.</summary>
     public const string Protocol = "/ipfs/ping/1.0.0";
 
-    private const int Length = 32;
+    private const int PayloadLength = 32;
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
     private readonly ISwitch _switch;
     private readonly TimeProvider _time;
@@ -22,7 +22,7 @@ public sealed class PingService
     {
         _switch = peers;
         _time = time ?? TimeProvider.System;
-        peers.Handle(Protocol, ServeAsync, SwitchLimits.PingStreams, runOnLimited: true);
+        peers.Handle(Protocol, ServeAsync, SwitchLimits.MaxPingStreams, runOnLimited: true);
     }
 
     /// <summary>Pings a peer over a new stream and returns the round-trip time.</summary>
@@ -30,16 +30,16 @@ public sealed class PingService
     public async Task<TimeSpan> PingAsync(PeerId peer, CancellationToken cancellationToken = default)
     {
         await using var stream = await _switch.OpenStreamAsync(peer, [Protocol], runOnLimited: true, cancellationToken).ConfigureAwait(false);
-        var sent = RandomNumberGenerator.GetBytes(Length);
-        var received = new byte[Length];
+        var sent = RandomNumberGenerator.GetBytes(PayloadLength);
+        var received = new byte[PayloadLength];
         var start = _time.GetTimestamp();
         await stream.WriteAsync(sent, cancellationToken).ConfigureAwait(false);
-        var whole = await ReadWholeAsync(stream, received, cancellationToken).ConfigureAwait(false);
+        var isComplete = await TryReadExactlyAsync(stream, received, cancellationToken).ConfigureAwait(false);
         var elapsed = _time.GetElapsedTime(start);
-        return whole && received.AsSpan().SequenceEqual(sent) ? elapsed : throw new IOException($"Ping failed: {peer} did not echo the payload.");
+        return isComplete && received.AsSpan().SequenceEqual(sent) ? elapsed : throw new IOException($"Ping failed: {peer} did not echo the payload.");
     }
 
-    private static async ValueTask<bool> ReadWholeAsync(IPeerStream stream, Memory<byte> buffer, CancellationToken cancellationToken)
+    private static async ValueTask<bool> TryReadExactlyAsync(IPeerStream stream, Memory<byte> buffer, CancellationToken cancellationToken)
     {
         while (!buffer.IsEmpty)
         {
@@ -57,12 +57,12 @@ public sealed class PingService
 
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
-        var buffer = new byte[Length];
+        var buffer = new byte[PayloadLength];
         using var idle = new TimedCancellation(IdleTimeout, _time, cancellationToken);
         while (true)
         {
             idle.Restart(IdleTimeout);
-            if (!await ReadWholeAsync(stream, buffer, idle.Token).ConfigureAwait(false))
+            if (!await TryReadExactlyAsync(stream, buffer, idle.Token).ConfigureAwait(false))
             {
                 return;
             }

@@ -42,13 +42,13 @@ public delegate ValueTask<Validation> AsyncTopicValidator(PubSubMessage message,
 /// <param name="Rejected">The number of messages rejected because of their signature or size, or by a validator.</param>
 /// <param name="BytesIn">The number of GossipSub RPC bytes received.</param>
 /// <param name="BytesOut">The number of GossipSub RPC bytes sent.</param>
-/// <param name="Spared">The number of message copies not sent because the recipient sent IDONTWANT.</param>
-public sealed record PubSubCounters(long Published, long Delivered, long Duplicates, long Rejected, long BytesIn, long BytesOut, long Spared);
+/// <param name="Suppressed">The number of message copies not sent because the recipient sent IDONTWANT.</param>
+public sealed record PubSubCounters(long Published, long Delivered, long Duplicates, long Rejected, long BytesIn, long BytesOut, long Suppressed);
 
 /// <summary>
 /// Thrown when the local validator does not accept a message that this peer is publishing. Other peers run the same validators and would penalize the sender.
 /// </summary>
-public sealed class UnfitMessageException(string message) : Exception(message);
+public sealed class PublishRejectedException(string message) : Exception(message);
 
 /// <summary>Publishes messages and subscribes to topics over the gossip mesh.</summary>
 public interface IPubSub
@@ -67,21 +67,21 @@ public interface IPubSub
 
     /// <summary>Signs and publishes a message, and returns its id. Uses fanout if this peer does not subscribe to the topic.</summary>
     /// <exception cref="ArgumentException">The data exceeds the size limit, or the topic name is empty or too long.</exception>
-    /// <exception cref="UnfitMessageException">The local validator for the topic did not accept the data. Nothing was sent.</exception>
+    /// <exception cref="PublishRejectedException">The local validator for the topic did not accept the data. Nothing was sent.</exception>
     Task<ReadOnlyMemory<byte>> PublishAsync(string topic, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default);
 
     /// <summary>Sets the validator for all topics that start with <paramref name="topicPrefix"/>. The longest matching prefix applies.</summary>
-    void Validate(string topicPrefix, TopicValidator validator);
+    void RegisterValidator(string topicPrefix, TopicValidator validator);
 
-    /// <summary>Sets an asynchronous validator. See <see cref="Validate(string, TopicValidator)"/>.</summary>
-    void Validate(string topicPrefix, AsyncTopicValidator validator);
+    /// <summary>Sets an asynchronous validator. See <see cref="RegisterValidator(string, TopicValidator)"/>.</summary>
+    void RegisterValidator(string topicPrefix, AsyncTopicValidator validator);
 
     /// <summary>Returns the peers that are known to subscribe to a topic.</summary>
-    IReadOnlyCollection<PeerId> SubscribersOf(string topic);
+    IReadOnlyCollection<PeerId> GetSubscribers(string topic);
 
     /// <summary>Returns the topics with the given prefix that connected peers subscribe to, with the subscriber count of each.</summary>
-    IReadOnlyDictionary<string, int> TopicsOfPeers(string prefix);
+    IReadOnlyDictionary<string, int> GetRemoteTopics(string prefix);
 
     /// <summary>Returns the peers in this peer's mesh for a topic.</summary>
-    IReadOnlyCollection<PeerId> MeshOf(string topic);
+    IReadOnlyCollection<PeerId> GetMesh(string topic);
 }

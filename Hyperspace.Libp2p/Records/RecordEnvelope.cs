@@ -25,7 +25,7 @@ internal sealed class RecordEnvelope(string domain, ReadOnlyMemory<byte> payload
             PublicKey = ByteString.CopyFrom(keys.PublicKey.ToProtobuf()),
             PayloadType = ByteString.CopyFrom(payloadType.Span),
             Payload = ByteString.CopyFrom(payload),
-            Signature = ByteString.CopyFrom(keys.Sign(SignedBytes(payload))),
+            Signature = ByteString.CopyFrom(keys.Sign(GetSignedBytes(payload))),
         }.ToByteArray();
 
     /// <summary>
@@ -48,7 +48,7 @@ internal sealed class RecordEnvelope(string domain, ReadOnlyMemory<byte> payload
         if (
             !envelope.PublicKey.Span.SequenceEqual(signer.PublicKey.ToProtobuf())
             || !envelope.PayloadType.Span.SequenceEqual(payloadType.Span)
-            || !signer.PublicKey.Verify(SignedBytes(envelope.Payload.Span), envelope.Signature.Span)
+            || !signer.PublicKey.Verify(GetSignedBytes(envelope.Payload.Span), envelope.Signature.Span)
         )
         {
             return false;
@@ -59,7 +59,7 @@ internal sealed class RecordEnvelope(string domain, ReadOnlyMemory<byte> payload
     }
 
     /// <summary>Returns the bytes to sign: the domain, payload type and payload, each length-prefixed.</summary>
-    private byte[] SignedBytes(ReadOnlySpan<byte> payload)
+    private byte[] GetSignedBytes(ReadOnlySpan<byte> payload)
     {
         var writer = new ArrayBufferWriter<byte>(payload.Length + 64);
         Append(writer, _domain);

@@ -5,7 +5,7 @@ namespace Hyperspace.Libp2p.Relay;
 internal struct ByteBudget(ulong limit)
 {
     private readonly bool _limited = limit > 0;
-    private ulong _left = limit;
+    private ulong _remaining = limit;
 
     /// <summary>Consumes up to <paramref name="count"/> bytes and returns the number allowed. A smaller result means that the limit was exceeded.</summary>
     public int Take(int count)
@@ -15,8 +15,8 @@ internal struct ByteBudget(ulong limit)
             return count;
         }
 
-        var taken = (int)Math.Min(_left, (ulong)count);
-        _left -= (ulong)taken;
+        var taken = (int)Math.Min(_remaining, (ulong)count);
+        _remaining -= (ulong)taken;
         return taken;
     }
 }

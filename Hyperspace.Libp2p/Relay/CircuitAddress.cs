@@ -11,7 +11,7 @@ internal sealed record CircuitAddress(PeerId Relay, Multiaddr? RelayAddress, Pee
 {
     private const string Marker = "p2p-circuit";
 
-    public static bool TryRead(Multiaddr address, [NotNullWhen(true)] out CircuitAddress? circuit)
+    public static bool TryParse(Multiaddr address, [NotNullWhen(true)] out CircuitAddress? circuit)
     {
         circuit = null;
         var parts = address.ToString().Split("/" + Marker);
@@ -19,7 +19,7 @@ internal sealed record CircuitAddress(PeerId Relay, Multiaddr? RelayAddress, Pee
             parts is not [{ Length: > 0 } before, var after]
             || !Multiaddr.TryParse(before, out var relayAddress)
             || relayAddress.PeerId is not { } relay
-            || !TryReadTarget(after, out var target)
+            || !TryParseTarget(after, out var target)
         )
         {
             return false;
@@ -29,7 +29,7 @@ internal sealed record CircuitAddress(PeerId Relay, Multiaddr? RelayAddress, Pee
         return true;
     }
 
-    private static bool TryReadTarget(string text, out PeerId? target)
+    private static bool TryParseTarget(string text, out PeerId? target)
     {
         target = null;
         if (text.Length == 0)

@@ -18,24 +18,24 @@ internal sealed class CircuitListener : ITransportListener
     private readonly PeerConnection _relay;
     private readonly Multiaddr? _dialed;
     private readonly Func<PeerConnection, CancellationToken, Task<RelayReservation>> _reserve;
-    private readonly Action _changed;
+    private readonly Action _onAddressesChanged;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _end;
-    private Task _holding = Task.CompletedTask;
+    private Task _refreshLoop = Task.CompletedTask;
     private int _disposed;
 
     /// <param name="relay">The connection to the relay.</param>
     /// <param name="dialed">The address at which the relay was dialed, or null if unknown.</param>
     /// <param name="reserve">Requests a reservation from the relay.</param>
-    /// <param name="changed">Called when the listen addresses change.</param>
+    /// <param name="onAddressesChanged">Called when the listen addresses change.</param>
     /// <param name="time">The time provider.</param>
     /// <param name="logger">The logger.</param>
     public CircuitListener(
         PeerConnection relay,
         Multiaddr? dialed,
         Func<PeerConnection, CancellationToken, Task<RelayReservation>> reserve,
-        Action changed,
+        Action onAddressesChanged,
         TimeProvider time,
         ILogger logger
     )
@@ -43,7 +43,7 @@ internal sealed class CircuitListener : ITransportListener
         _relay = relay;
         _dialed = dialed;
         _reserve = reserve;
-        _changed = changed;
+        _onAddressesChanged = onAddressesChanged;
         _time = time;
         _logger = logger;
         _end = CancellationTokenSource.CreateLinkedTokenSource(relay.ClosedToken);
@@ -63,12 +63,12 @@ internal sealed class CircuitListener : ITransportListener
     /// <exception cref="IOException">The relay did not grant a reservation.</exception>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        Take(await _reserve(_relay, cancellationToken).ConfigureAwait(false));
-        _holding = HoldAsync();
+        SetReservation(await _reserve(_relay, cancellationToken).ConfigureAwait(false));
+        _refreshLoop = RefreshLoopAsync();
     }
 
     /// <summary>Queues an inbound circuit. Returns false if the queue is full or the listener has stopped.</summary>
-    public bool TryTake(RawConnection circuit) => _circuits.Writer.TryWrite(circuit);
+    public bool TryEnqueue(RawConnection circuit) => _circuits.Writer.TryWrite(circuit);
 
     /// <inheritdoc/>
     public async ValueTask<RawConnection> AcceptAsync(CancellationToken cancellationToken)
@@ -92,18 +92,18 @@ internal sealed class CircuitListener : ITransportListener
         }
 
         await _end.CancelAsync().ConfigureAwait(false);
-        await _holding.ConfigureAwait(false);
+        await _refreshLoop.ConfigureAwait(false);
         Close();
         _end.Dispose();
     }
 
-    private async Task HoldAsync()
+    private async Task RefreshLoopAsync()
     {
         try
         {
             while (true)
             {
-                await Task.Delay(RelayReservation.RefreshAfter(_time.GetUtcNow(), Reservation!.Expires), _time, Ended).ConfigureAwait(false);
+                await Task.Delay(RelayReservation.GetRefreshDelay(_time.GetUtcNow(), Reservation!.Expires), _time, Ended).ConfigureAwait(false);
                 await RefreshAsync().ConfigureAwait(false);
             }
         }
@@ -121,7 +121,7 @@ internal sealed class CircuitListener : ITransportListener
     {
         try
         {
-            Take(await _reserve(_relay, Ended).ConfigureAwait(false));
+            SetReservation(await _reserve(_relay, Ended).ConfigureAwait(false));
         }
         catch (IOException e) when (Reservation!.Expires > _time.GetUtcNow())
         {
@@ -129,7 +129,7 @@ internal sealed class CircuitListener : ITransportListener
         }
     }
 
-    private void Take(RelayReservation reservation)
+    private void SetReservation(RelayReservation reservation)
     {
         Reservation = reservation;
         var dialed = _dialed is null ? [] : new[] { _dialed };
@@ -137,7 +137,7 @@ internal sealed class CircuitListener : ITransportListener
         if (!addresses.SequenceEqual(Addresses))
         {
             Addresses = addresses;
-            _changed();
+            _onAddressesChanged();
         }
     }
 

@@ -3,7 +3,7 @@ using System.Buffers;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>The reason that a circuit ended.</summary>
-internal enum CircuitEnd
+internal enum CircuitEndReason
 {
     /// <summary>Both peers closed the circuit.</summary>
     Closed,
@@ -25,7 +25,7 @@ internal enum CircuitEnd
 internal static class CircuitPipe
 {
     /// <summary>Relays bytes until both peers close or a limit is reached. Stream failures are returned as the result, not thrown.</summary>
-    public static async Task<CircuitEnd> RunAsync(
+    public static async Task<CircuitEndReason> RunAsync(
         IPeerStream a,
         IPeerStream b,
         RelayLimit limit,
@@ -39,14 +39,14 @@ internal static class CircuitPipe
             .ConfigureAwait(false);
 
         // Prefer a limit as the reason. When one direction reaches a limit, the other direction only sees a reset.
-        return Array.Find(ends, e => e is CircuitEnd.ByteLimit or CircuitEnd.TimeLimit) is var cause and not CircuitEnd.Closed
+        return Array.Find(ends, e => e is CircuitEndReason.ByteLimit or CircuitEndReason.TimeLimit) is var cause and not CircuitEndReason.Closed
             ? cause
-            : Array.Find(ends, e => e != CircuitEnd.Closed);
+            : Array.Find(ends, e => e != CircuitEndReason.Closed);
     }
 
-    private static async Task<CircuitEnd> CopyAsync(IPeerStream from, IPeerStream to, ulong maxBytes, int bufferSize, TimedCancellation lifetime)
+    private static async Task<CircuitEndReason> CopyAsync(IPeerStream from, IPeerStream to, ulong maxBytes, int bufferSize, TimedCancellation lifetime)
     {
-        var end = CircuitEnd.Broken;
+        var end = CircuitEndReason.Broken;
         var budget = new ByteBudget(maxBytes);
         var buffer = ArrayPool<byte>.Shared.Rent(bufferSize);
         try
@@ -57,24 +57,24 @@ internal static class CircuitPipe
                 if (read == 0)
                 {
                     await to.CloseWriteAsync(lifetime.Token).ConfigureAwait(false);
-                    return end = CircuitEnd.Closed;
+                    return end = CircuitEndReason.Closed;
                 }
 
                 var allowed = budget.Take(read);
                 await to.WriteAsync(buffer.AsMemory(0, allowed), lifetime.Token).ConfigureAwait(false);
                 if (allowed < read)
                 {
-                    return end = CircuitEnd.ByteLimit;
+                    return end = CircuitEndReason.ByteLimit;
                 }
             }
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            return end = e is OperationCanceledException && lifetime.TimedOut ? CircuitEnd.TimeLimit : CircuitEnd.Broken;
+            return end = e is OperationCanceledException && lifetime.TimedOut ? CircuitEndReason.TimeLimit : CircuitEndReason.Broken;
         }
         finally
         {
-            if (end != CircuitEnd.Closed)
+            if (end != CircuitEndReason.Closed)
             {
                 from.Reset();
                 to.Reset();

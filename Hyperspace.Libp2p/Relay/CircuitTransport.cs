@@ -21,7 +21,7 @@ internal sealed class CircuitTransport : ITransport
     private readonly ILogger _logger;
 
     /// <summary>
-    /// Creates the transport and registers the STOP protocol handler on <paramref name="peers"/>. Also pass the transport to <see cref="Libp2pSwitch.Use"/>.
+    /// Creates the transport and registers the STOP protocol handler on <paramref name="peers"/>. Also pass the transport to <see cref="Libp2pSwitch.AddTransport"/>.
     /// </summary>
     public CircuitTransport(Libp2pSwitch peers, TimeProvider time, ILogger logger)
     {
@@ -32,21 +32,21 @@ internal sealed class CircuitTransport : ITransport
     }
 
     /// <inheritdoc/>
-    public bool CanDial(Multiaddr address) => CircuitAddress.TryRead(address, out _);
+    public bool CanDial(Multiaddr address) => CircuitAddress.TryParse(address, out _);
 
     /// <inheritdoc/>
     public bool CanListen(Multiaddr address) =>
-        CircuitAddress.TryRead(address, out var circuit) && (circuit.Target is null || circuit.Target == _switch.LocalPeer);
+        CircuitAddress.TryParse(address, out var circuit) && (circuit.Target is null || circuit.Target == _switch.LocalPeer);
 
     /// <inheritdoc/>
     public async Task<RawConnection> DialAsync(Multiaddr address, CancellationToken cancellationToken)
     {
-        if (!CircuitAddress.TryRead(address, out var circuit) || circuit.Target is not { } target)
+        if (!CircuitAddress.TryParse(address, out var circuit) || circuit.Target is not { } target)
         {
             throw new IOException($"Relay address '{address}' has no destination peer: expected /…/p2p/RELAY/p2p-circuit/p2p/PEER.");
         }
 
-        var relay = await ReachAsync(circuit, cancellationToken).ConfigureAwait(false);
+        var relay = await ConnectToRelayAsync(circuit, cancellationToken).ConfigureAwait(false);
         var (stream, limit) = await RelayClient.ConnectAsync(relay, target, cancellationToken).ConfigureAwait(false);
         return new RawConnection(new CircuitStream(stream), address.WithoutPeer(), limit.IsLimited);
     }
@@ -54,13 +54,13 @@ internal sealed class CircuitTransport : ITransport
     /// <inheritdoc/>
     public async Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken)
     {
-        if (!CircuitAddress.TryRead(address, out var circuit))
+        if (!CircuitAddress.TryParse(address, out var circuit))
         {
             throw new IOException($"Invalid relay listen address '{address}': expected /…/p2p/RELAY/p2p-circuit.");
         }
 
-        var relay = await ReachAsync(circuit, cancellationToken).ConfigureAwait(false);
-        var listener = new CircuitListener(relay, circuit.RelayAddress, ReserveAsync, _switch.AddressesChanged, _time, _logger);
+        var relay = await ConnectToRelayAsync(circuit, cancellationToken).ConfigureAwait(false);
+        var listener = new CircuitListener(relay, circuit.RelayAddress, ReserveAsync, _switch.NotifyAddressesChanged, _time, _logger);
         if (!_listeners.TryAdd(circuit.Relay, listener))
         {
             await listener.DisposeAsync().ConfigureAwait(false);
@@ -83,26 +83,26 @@ internal sealed class CircuitTransport : ITransport
 
     private async Task<RelayReservation> ReserveAsync(PeerConnection relay, CancellationToken cancellationToken)
     {
-        using var late = new TimedCancellation(RequestTimeout, _time, cancellationToken);
+        using var timeout = new TimedCancellation(RequestTimeout, _time, cancellationToken);
         try
         {
-            return await RelayClient.ReserveAsync(relay, _switch.LocalPeer, _time, late.Token).ConfigureAwait(false);
+            return await RelayClient.ReserveAsync(relay, _switch.LocalPeer, _time, timeout.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (late.TimedOut)
+        catch (OperationCanceledException) when (timeout.TimedOut)
         {
             throw new IOException($"The reservation request to relay {relay.RemotePeer} timed out after {RequestTimeout.TotalSeconds} s.");
         }
     }
 
     /// <summary>Returns a direct connection to the relay, dialing it if necessary.</summary>
-    private async Task<PeerConnection> ReachAsync(CircuitAddress circuit, CancellationToken cancellationToken)
+    private async Task<PeerConnection> ConnectToRelayAsync(CircuitAddress circuit, CancellationToken cancellationToken)
     {
         if (circuit.Relay == _switch.LocalPeer || circuit.Relay == circuit.Target)
         {
             throw new IOException($"Peer {circuit.Relay} cannot be both the relay and an endpoint of a circuit.");
         }
 
-        if (_switch.DirectConnectionTo(circuit.Relay) is { } connected)
+        if (_switch.FindDirectConnection(circuit.Relay) is { } connected)
         {
             return connected;
         }
@@ -118,7 +118,7 @@ internal sealed class CircuitTransport : ITransport
             try
             {
                 await _switch.DialAsync(address.WithPeer(circuit.Relay), cancellationToken).ConfigureAwait(false);
-                if (_switch.DirectConnectionTo(circuit.Relay) is { } dialed)
+                if (_switch.FindDirectConnection(circuit.Relay) is { } dialed)
                 {
                     return dialed;
                 }
@@ -137,29 +137,29 @@ internal sealed class CircuitTransport : ITransport
     {
         var stop = (PeerStream)stream;
         CircuitStream circuit;
-        using (var late = new TimedCancellation(RequestTimeout, _time, cancellationToken))
+        using (var timeout = new TimedCancellation(RequestTimeout, _time, cancellationToken))
         {
-            var (status, source, limit) = await ReadStopAsync(stop, late.Token).ConfigureAwait(false);
+            var (status, source, limit) = await ReadStopAsync(stop, timeout.Token).ConfigureAwait(false);
             if (source is null || !_listeners.TryGetValue(stop.RemotePeer, out var listener))
             {
                 await RelayMessages
-                    .WriteAsync(stop, RelayMessages.StopStatus(source is null ? status : RelayStatus.PermissionDenied), late.Token)
+                    .WriteAsync(stop, RelayMessages.CreateStopStatus(source is null ? status : RelayStatus.PermissionDenied), timeout.Token)
                     .ConfigureAwait(false);
                 return;
             }
 
             circuit = new CircuitStream(stop);
-            var raw = new RawConnection(circuit, Via(stop.Connection), limit.IsLimited)
+            var raw = new RawConnection(circuit, GetCircuitAddress(stop.Connection), limit.IsLimited)
             {
                 Handshake = async upgrade =>
                 {
-                    await RelayMessages.WriteAsync(stop, RelayMessages.StopStatus(RelayStatus.Ok), upgrade).ConfigureAwait(false);
+                    await RelayMessages.WriteAsync(stop, RelayMessages.CreateStopStatus(RelayStatus.Ok), upgrade).ConfigureAwait(false);
                     return circuit;
                 },
             };
-            if (!listener.TryTake(raw))
+            if (!listener.TryEnqueue(raw))
             {
-                await RelayMessages.WriteAsync(stop, RelayMessages.StopStatus(RelayStatus.ResourceLimitExceeded), late.Token).ConfigureAwait(false);
+                await RelayMessages.WriteAsync(stop, RelayMessages.CreateStopStatus(RelayStatus.ResourceLimitExceeded), timeout.Token).ConfigureAwait(false);
                 return;
             }
         }
@@ -173,7 +173,7 @@ internal sealed class CircuitTransport : ITransport
         {
             var request = await RelayMessages.ReadAsync(stop, StopMessage.Parser, cancellationToken).ConfigureAwait(false);
             return request is { HasType: true, Type: StopMessage.Types.Type.Status } ? (RelayStatus.UnexpectedMessage, null, default)
-                : request.HasType && RelayMessages.PeerOf(request.Peer) is { } source ? (RelayStatus.Ok, source, RelayLimit.FromWire(request.Limit))
+                : request.HasType && RelayMessages.ParsePeerId(request.Peer) is { } source ? (RelayStatus.Ok, source, RelayLimit.FromWire(request.Limit))
                 : (RelayStatus.MalformedMessage, null, default);
         }
         catch (RelayProtocolException)
@@ -182,5 +182,5 @@ internal sealed class CircuitTransport : ITransport
         }
     }
 
-    private static Multiaddr Via(PeerConnection relay) => Multiaddr.Parse($"{relay.RemoteAddress.WithPeer(relay.RemotePeer)}/p2p-circuit");
+    private static Multiaddr GetCircuitAddress(PeerConnection relay) => Multiaddr.Parse($"{relay.RemoteAddress.WithPeer(relay.RemotePeer)}/p2p-circuit");
 }

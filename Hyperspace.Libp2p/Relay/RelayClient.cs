@@ -7,17 +7,17 @@ namespace Hyperspace.Libp2p.Relay;
 /// <summary>Sends HOP requests to a connected relay (libp2p/specs relay/circuit-v2).</summary>
 internal static class RelayClient
 {
-    private static readonly string[] Hop = [RelayMessages.HopProtocol];
+    private static readonly string[] HopProtocolIds = [RelayMessages.HopProtocol];
 
     /// <summary>Makes or refreshes this peer's reservation.</summary>
     /// <exception cref="RelayRefusedException">The relay refused the reservation.</exception>
     /// <exception cref="IOException">The relay does not support the protocol, violated it, or disconnected.</exception>
     public static async Task<RelayReservation> ReserveAsync(PeerConnection relay, PeerId local, TimeProvider time, CancellationToken cancellationToken)
     {
-        await using var stream = await relay.OpenAsync(Hop, cancellationToken).ConfigureAwait(false);
+        await using var stream = await relay.OpenAsync(HopProtocolIds, cancellationToken).ConfigureAwait(false);
         await RelayMessages.WriteAsync(stream, new HopMessage { Type = HopMessage.Types.Type.Reserve }, cancellationToken).ConfigureAwait(false);
-        var answer = await RelayMessages.ReadAsync(stream, HopMessage.Parser, cancellationToken).ConfigureAwait(false);
-        return RelayReservation.Read(answer, relay.RemotePeer, local, time.GetUtcNow());
+        var response = await RelayMessages.ReadAsync(stream, HopMessage.Parser, cancellationToken).ConfigureAwait(false);
+        return RelayReservation.FromResponse(response, relay.RemotePeer, local, time.GetUtcNow());
     }
 
     /// <summary>Opens a circuit and returns a stream that is connected to the target.</summary>
@@ -25,7 +25,7 @@ internal static class RelayClient
     /// <exception cref="IOException">The relay does not support the protocol, violated it, or disconnected.</exception>
     public static async Task<(PeerStream Stream, RelayLimit Limit)> ConnectAsync(PeerConnection relay, PeerId target, CancellationToken cancellationToken)
     {
-        var stream = await relay.OpenAsync(Hop, cancellationToken).ConfigureAwait(false);
+        var stream = await relay.OpenAsync(HopProtocolIds, cancellationToken).ConfigureAwait(false);
         try
         {
             var request = new HopMessage
@@ -34,15 +34,15 @@ internal static class RelayClient
                 Peer = new Peer { Id = ByteString.CopyFrom(target.Bytes.Span) },
             };
             await RelayMessages.WriteAsync(stream, request, cancellationToken).ConfigureAwait(false);
-            var answer = await RelayMessages.ReadAsync(stream, HopMessage.Parser, cancellationToken).ConfigureAwait(false);
-            if (answer is not { HasType: true, Type: HopMessage.Types.Type.Status, HasStatus: true })
+            var response = await RelayMessages.ReadAsync(stream, HopMessage.Parser, cancellationToken).ConfigureAwait(false);
+            if (response is not { HasType: true, Type: HopMessage.Types.Type.Status, HasStatus: true })
             {
                 throw new RelayProtocolException($"Invalid CONNECT response from relay {relay.RemotePeer}: expected a STATUS message.");
             }
 
-            var status = (RelayStatus)answer.Status;
+            var status = (RelayStatus)response.Status;
             return status == RelayStatus.Ok
-                ? (stream, RelayLimit.FromWire(answer.Limit))
+                ? (stream, RelayLimit.FromWire(response.Limit))
                 : throw new RelayRefusedException($"Relay {relay.RemotePeer} refused a circuit to {target}: {status}.", status);
         }
         catch

@@ -33,7 +33,7 @@ internal static class RelayMessages
     public static ValueTask WriteAsync(IPeerStream stream, IMessage message, CancellationToken cancellationToken) =>
         stream.WriteAsync(message.ToLengthPrefixed(), cancellationToken);
 
-    public static HopMessage HopStatus(RelayStatus status, RelayLimit limit = default) =>
+    public static HopMessage CreateHopStatus(RelayStatus status, RelayLimit limit = default) =>
         new()
         {
             Type = HopMessage.Types.Type.Status,
@@ -41,10 +41,10 @@ internal static class RelayMessages
             Limit = limit.ToWire(),
         };
 
-    public static StopMessage StopStatus(RelayStatus status) => new() { Type = StopMessage.Types.Type.Status, Status = (uint)status };
+    public static StopMessage CreateStopStatus(RelayStatus status) => new() { Type = StopMessage.Types.Type.Status, Status = (uint)status };
 
     /// <summary>Returns the peer id in a message, or null if it is absent or invalid.</summary>
-    public static PeerId? PeerOf(Peer? peer)
+    public static PeerId? ParsePeerId(Peer? peer)
     {
         try
         {
@@ -57,7 +57,7 @@ internal static class RelayMessages
     }
 
     /// <summary>Parses the addresses in a message, skipping those that are invalid or unsupported.</summary>
-    public static IReadOnlyList<Multiaddr> AddressesOf(IEnumerable<ByteString> addresses)
+    public static IReadOnlyList<Multiaddr> ParseAddresses(IEnumerable<ByteString> addresses)
     {
         var read = new List<Multiaddr>();
         foreach (var bytes in addresses.Take(RelayServiceLimits.MaxAddresses))

@@ -11,20 +11,20 @@ namespace Hyperspace.Libp2p.Relay;
 /// <param name="Voucher">The reservation voucher signed by the relay, or null if it sent none.</param>
 internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IReadOnlyList<Multiaddr> Addresses, RelayLimit Limit, ReservationVoucher? Voucher)
 {
-    private static readonly TimeSpan LongestLead = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan LongestWait = TimeSpan.FromHours(12);
-    private static readonly TimeSpan ShortestWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxRefreshLead = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MaxRefreshDelay = TimeSpan.FromHours(12);
+    private static readonly TimeSpan MinRefreshDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Returns the delay before the next refresh. The refresh is due when a quarter of the remaining time is left, but no earlier than five minutes before
     /// expiry. The delay is clamped to between one second and 12 hours, so a relay cannot force a tight request loop.
     /// </summary>
-    public static TimeSpan RefreshAfter(DateTimeOffset now, DateTimeOffset expires)
+    public static TimeSpan GetRefreshDelay(DateTimeOffset now, DateTimeOffset expires)
     {
-        var left = expires - now;
-        var wait = left - (left / 4 < LongestLead ? left / 4 : LongestLead);
-        return wait < ShortestWait ? ShortestWait
-            : wait > LongestWait ? LongestWait
+        var remaining = expires - now;
+        var wait = remaining - (remaining / 4 < MaxRefreshLead ? remaining / 4 : MaxRefreshLead);
+        return wait < MinRefreshDelay ? MinRefreshDelay
+            : wait > MaxRefreshDelay ? MaxRefreshDelay
             : wait;
     }
 
@@ -33,19 +33,19 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
     /// <exception cref="RelayProtocolException">
     /// The response is not a STATUS message, the reservation has already expired, or the voucher is invalid.
     /// </exception>
-    public static RelayReservation Read(HopMessage answer, PeerId relay, PeerId local, DateTimeOffset now)
+    public static RelayReservation FromResponse(HopMessage response, PeerId relay, PeerId local, DateTimeOffset now)
     {
-        if (answer is not { HasType: true, Type: HopMessage.Types.Type.Status, HasStatus: true })
+        if (response is not { HasType: true, Type: HopMessage.Types.Type.Status, HasStatus: true })
         {
             throw new RelayProtocolException($"Invalid RESERVE response from relay {relay}: expected a STATUS message.");
         }
 
-        if ((RelayStatus)answer.Status != RelayStatus.Ok)
+        if ((RelayStatus)response.Status != RelayStatus.Ok)
         {
-            throw new RelayRefusedException($"Relay {relay} refused the reservation: {(RelayStatus)answer.Status}.", (RelayStatus)answer.Status);
+            throw new RelayRefusedException($"Relay {relay} refused the reservation: {(RelayStatus)response.Status}.", (RelayStatus)response.Status);
         }
 
-        if (answer.Reservation is not { HasExpire: true } reservation || !UnixSeconds.TryRead(reservation.Expire, out var expires) || expires <= now)
+        if (response.Reservation is not { HasExpire: true } reservation || !UnixSeconds.TryRead(reservation.Expire, out var expires) || expires <= now)
         {
             throw new RelayProtocolException($"The reservation from relay {relay} has no valid expiry time or has already expired. Check that both clocks are correct.");
         }
@@ -55,12 +55,12 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
             expires,
             [
                 .. RelayMessages
-                    .AddressesOf(reservation.Addrs)
+                    .ParseAddresses(reservation.Addrs)
                     .Where(a => !a.IsRelayed && (a.PeerId is null || a.PeerId == relay))
                     .Select(a => a.WithPeer(relay))
                     .Distinct(),
             ],
-            RelayLimit.FromWire(answer.Limit),
+            RelayLimit.FromWire(response.Limit),
             ReadVoucher(reservation, relay, local)
         );
     }

@@ -17,9 +17,9 @@ public sealed class RelayService
     private const int MaxReservationAddresses = 16;
 
     /// <summary>The number of request streams allowed per peer, in addition to its circuit streams.</summary>
-    private const int RequestStreams = 8;
+    private const int MaxRequestStreams = 8;
 
-    private static readonly string[] Stop = [RelayMessages.StopProtocol];
+    private static readonly string[] StopProtocolIds = [RelayMessages.StopProtocol];
 
     private readonly Lock _gate = new();
     private readonly Libp2pSwitch _switch;
@@ -45,7 +45,7 @@ public sealed class RelayService
         _time = time ?? TimeProvider.System;
         _logger = logger ?? NullLogger<RelayService>.Instance;
         _table = new RelayTable(_options);
-        peers.Handle(RelayMessages.HopProtocol, ServeAsync, _options.MaxCircuitsPerPeer + RequestStreams, runOnLimited: false);
+        peers.Handle(RelayMessages.HopProtocol, ServeAsync, _options.MaxCircuitsPerPeer + MaxRequestStreams, runOnLimited: false);
     }
 
     /// <summary>The number of active reservations.</summary>
@@ -76,34 +76,34 @@ public sealed class RelayService
     {
         var hop = (PeerStream)stream;
         HopMessage request;
-        using (var late = new TimedCancellation(_options.HandshakeTimeout, _time, cancellationToken))
+        using (var timeout = new TimedCancellation(_options.HandshakeTimeout, _time, cancellationToken))
         {
             try
             {
-                request = await RelayMessages.ReadAsync(hop, HopMessage.Parser, late.Token).ConfigureAwait(false);
+                request = await RelayMessages.ReadAsync(hop, HopMessage.Parser, timeout.Token).ConfigureAwait(false);
             }
             catch (RelayProtocolException)
             {
-                await RelayMessages.WriteAsync(hop, RelayMessages.HopStatus(RelayStatus.MalformedMessage), late.Token).ConfigureAwait(false);
+                await RelayMessages.WriteAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.MalformedMessage), timeout.Token).ConfigureAwait(false);
                 return;
             }
         }
 
         // The IP group is null only for a relayed connection.
-        var ip = IpGroup.Of(hop.Connection.RemoteAddress)?.ToString();
+        var ip = IpGroup.From(hop.Connection.RemoteAddress)?.ToString();
         switch (request)
         {
             case { HasType: false }:
-                await AnswerAsync(hop, RelayMessages.HopStatus(RelayStatus.MalformedMessage), cancellationToken).ConfigureAwait(false);
+                await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.MalformedMessage), cancellationToken).ConfigureAwait(false);
                 break;
             case { Type: HopMessage.Types.Type.Status }:
-                await AnswerAsync(hop, RelayMessages.HopStatus(RelayStatus.UnexpectedMessage), cancellationToken).ConfigureAwait(false);
+                await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.UnexpectedMessage), cancellationToken).ConfigureAwait(false);
                 break;
             case var _ when ip is null:
-                await AnswerAsync(hop, RelayMessages.HopStatus(RelayStatus.PermissionDenied), cancellationToken).ConfigureAwait(false);
+                await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.PermissionDenied), cancellationToken).ConfigureAwait(false);
                 break;
             case { Type: HopMessage.Types.Type.Reserve }:
-                await AnswerAsync(hop, Reserve(hop.Connection, ip), cancellationToken).ConfigureAwait(false);
+                await RespondAsync(hop, Reserve(hop.Connection, ip), cancellationToken).ConfigureAwait(false);
                 break;
             default:
                 await ConnectAsync(hop, request, ip, cancellationToken).ConfigureAwait(false);
@@ -126,43 +126,43 @@ public sealed class RelayService
         if (status != RelayStatus.Ok)
         {
             _logger.LogDebug("Refused a relay reservation for {Peer}: {Status}", peer, status);
-            return RelayMessages.HopStatus(status);
+            return RelayMessages.CreateHopStatus(status);
         }
 
         if (!watched)
         {
-            Watch(connection);
+            ReleaseReservationOnDisconnect(connection);
         }
 
-        var answer = RelayMessages.HopStatus(RelayStatus.Ok, _options.CircuitLimit);
-        answer.Reservation = new Reservation
+        var response = RelayMessages.CreateHopStatus(RelayStatus.Ok, _options.CircuitLimit);
+        response.Reservation = new Reservation
         {
             Expire = (ulong)expires.ToUnixTimeSeconds(),
             Voucher = ByteString.CopyFrom(new ReservationVoucher(_switch.LocalPeer, peer, expires).Seal(_keys)),
         };
-        answer.Reservation.Addrs.AddRange(
+        response.Reservation.Addrs.AddRange(
             _switch
                 .ListenAddresses.Where(a => !a.IsRelayed)
                 .Take(MaxReservationAddresses)
                 .Select(a => ByteString.CopyFrom(a.WithPeer(_switch.LocalPeer).Bytes.Span))
         );
-        return answer;
+        return response;
     }
 
     /// <summary>Removes the peer's reservation when its last direct connection closes.</summary>
-    private void Watch(PeerConnection connection) =>
+    private void ReleaseReservationOnDisconnect(PeerConnection connection) =>
         connection.ClosedToken.UnsafeRegister(
             _ =>
             {
-                if (_switch.DirectConnectionTo(connection.RemotePeer) is { } other)
+                if (_switch.FindDirectConnection(connection.RemotePeer) is { } other)
                 {
-                    Watch(other);
+                    ReleaseReservationOnDisconnect(other);
                     return;
                 }
 
                 lock (_gate)
                 {
-                    _table.PeerGone(connection.RemotePeer);
+                    _table.RemoveReservation(connection.RemotePeer);
                 }
             },
             null
@@ -170,9 +170,9 @@ public sealed class RelayService
 
     private async Task ConnectAsync(PeerStream hop, HopMessage request, string ip, CancellationToken cancellationToken)
     {
-        if (RelayMessages.PeerOf(request.Peer) is not { } target)
+        if (RelayMessages.ParsePeerId(request.Peer) is not { } target)
         {
-            await AnswerAsync(hop, RelayMessages.HopStatus(RelayStatus.MalformedMessage), cancellationToken).ConfigureAwait(false);
+            await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.MalformedMessage), cancellationToken).ConfigureAwait(false);
             return;
         }
 
@@ -180,41 +180,41 @@ public sealed class RelayService
         Circuit? circuit;
         lock (_gate)
         {
-            status = _table.Begin(hop.RemotePeer, target, ip, _time.GetUtcNow(), out circuit);
+            status = _table.OpenCircuit(hop.RemotePeer, target, ip, _time.GetUtcNow(), out circuit);
         }
 
         if (circuit is null)
         {
             _logger.LogDebug("Refused a circuit from {Source} to {Target}: {Status}", hop.RemotePeer, target, status);
-            await AnswerAsync(hop, RelayMessages.HopStatus(status), cancellationToken).ConfigureAwait(false);
+            await RespondAsync(hop, RelayMessages.CreateHopStatus(status), cancellationToken).ConfigureAwait(false);
             return;
         }
 
         try
         {
-            await CarryAsync(hop, circuit, cancellationToken).ConfigureAwait(false);
+            await RelayCircuitAsync(hop, circuit, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
             lock (_gate)
             {
-                _table.End(circuit);
+                _table.CloseCircuit(circuit);
             }
         }
     }
 
-    private async Task CarryAsync(PeerStream hop, Circuit circuit, CancellationToken cancellationToken)
+    private async Task RelayCircuitAsync(PeerStream hop, Circuit circuit, CancellationToken cancellationToken)
     {
         await using var stop = await OpenStopAsync(circuit, cancellationToken).ConfigureAwait(false);
         if (stop is null)
         {
-            await AnswerAsync(hop, RelayMessages.HopStatus(RelayStatus.ConnectionFailed), cancellationToken).ConfigureAwait(false);
+            await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.ConnectionFailed), cancellationToken).ConfigureAwait(false);
             return;
         }
 
         try
         {
-            await AnswerAsync(hop, RelayMessages.HopStatus(RelayStatus.Ok, _options.CircuitLimit), cancellationToken).ConfigureAwait(false);
+            await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.Ok, _options.CircuitLimit), cancellationToken).ConfigureAwait(false);
         }
         catch
         {
@@ -232,30 +232,30 @@ public sealed class RelayService
     /// </summary>
     private async Task<PeerStream?> OpenStopAsync(Circuit circuit, CancellationToken cancellationToken)
     {
-        if (_switch.DirectConnectionTo(circuit.Target) is not { } connection)
+        if (_switch.FindDirectConnection(circuit.Target) is not { } connection)
         {
             return null;
         }
 
-        using var late = new TimedCancellation(_options.HandshakeTimeout, _time, cancellationToken, connection.ClosedToken);
+        using var timeout = new TimedCancellation(_options.HandshakeTimeout, _time, cancellationToken, connection.ClosedToken);
         PeerStream? stop = null;
         try
         {
-            stop = await connection.OpenAsync(Stop, late.Token).ConfigureAwait(false);
+            stop = await connection.OpenAsync(StopProtocolIds, timeout.Token).ConfigureAwait(false);
             var request = new StopMessage
             {
                 Type = StopMessage.Types.Type.Connect,
                 Peer = new Peer { Id = ByteString.CopyFrom(circuit.Source.Bytes.Span) },
                 Limit = _options.CircuitLimit.ToWire(),
             };
-            await RelayMessages.WriteAsync(stop, request, late.Token).ConfigureAwait(false);
-            var answer = await RelayMessages.ReadAsync(stop, StopMessage.Parser, late.Token).ConfigureAwait(false);
-            if (answer is { Type: StopMessage.Types.Type.Status, Status: (uint)RelayStatus.Ok })
+            await RelayMessages.WriteAsync(stop, request, timeout.Token).ConfigureAwait(false);
+            var response = await RelayMessages.ReadAsync(stop, StopMessage.Parser, timeout.Token).ConfigureAwait(false);
+            if (response is { Type: StopMessage.Types.Type.Status, Status: (uint)RelayStatus.Ok })
             {
                 return stop;
             }
 
-            _logger.LogDebug("Circuit refused by target {Target}: {Status}", circuit.Target, (RelayStatus)answer.Status);
+            _logger.LogDebug("Circuit refused by target {Target}: {Status}", circuit.Target, (RelayStatus)response.Status);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
@@ -271,9 +271,9 @@ public sealed class RelayService
         return null;
     }
 
-    private async Task AnswerAsync(PeerStream hop, HopMessage answer, CancellationToken cancellationToken)
+    private async Task RespondAsync(PeerStream hop, HopMessage response, CancellationToken cancellationToken)
     {
-        using var late = new TimedCancellation(_options.HandshakeTimeout, _time, cancellationToken);
-        await RelayMessages.WriteAsync(hop, answer, late.Token).ConfigureAwait(false);
+        using var timeout = new TimedCancellation(_options.HandshakeTimeout, _time, cancellationToken);
+        await RelayMessages.WriteAsync(hop, response, timeout.Token).ConfigureAwait(false);
     }
 }

@@ -21,10 +21,10 @@ public static class RelayServiceLimits
     public const int MaxCircuitsPerPeer = 16;
 
     /// <summary>The maximum duration of a circuit, which is long enough to establish a direct connection.</summary>
-    public static readonly TimeSpan CircuitTime = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan MaxCircuitDuration = TimeSpan.FromMinutes(2);
 
     /// <summary>The maximum number of bytes that a circuit carries in each direction. Matches go-libp2p.</summary>
-    public const ulong CircuitBytes = 128 * 1024;
+    public const ulong MaxCircuitBytes = 128 * 1024;
 
     /// <summary>The maximum average number of reservation and circuit requests per IP address per minute, which is also the burst size.</summary>
     public const int RequestsPerMinutePerIp = 60;

@@ -19,7 +19,7 @@ public sealed record RelayServiceOptions
     public int MaxCircuitsPerPeer { get; init; } = RelayServiceLimits.MaxCircuitsPerPeer;
 
     /// <summary>The duration and data limits of each circuit.</summary>
-    public RelayLimit CircuitLimit { get; init; } = new(RelayServiceLimits.CircuitTime, RelayServiceLimits.CircuitBytes);
+    public RelayLimit CircuitLimit { get; init; } = new(RelayServiceLimits.MaxCircuitDuration, RelayServiceLimits.MaxCircuitBytes);
 
     /// <inheritdoc cref="RelayServiceLimits.RequestsPerMinutePerIp"/>
     public int RequestsPerMinutePerIp { get; init; } = RelayServiceLimits.RequestsPerMinutePerIp;

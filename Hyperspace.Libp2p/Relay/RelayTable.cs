@@ -16,7 +16,7 @@ internal sealed class RelayTable(RelayServiceOptions options)
     private readonly Dictionary<PeerId, (string Ip, DateTimeOffset Expires)> _reservations = [];
     private readonly Dictionary<PeerId, int> _circuitsFrom = [];
     private readonly Dictionary<PeerId, int> _circuitsTo = [];
-    private readonly RequestRates<string> _rates = new(options.RequestsPerMinutePerIp, MaxRateKeys);
+    private readonly KeyedRateLimiter<string> _rateLimiter = new(options.RequestsPerMinutePerIp, MaxRateKeys);
 
     /// <summary>The number of open circuits.</summary>
     public int CircuitCount { get; private set; }
@@ -29,7 +29,7 @@ internal sealed class RelayTable(RelayServiceOptions options)
     public RelayStatus Reserve(PeerId peer, string ip, DateTimeOffset now, out DateTimeOffset expires)
     {
         expires = default;
-        if (!_rates.TryTake(ip, now))
+        if (!_rateLimiter.TryTake(ip, now))
         {
             return RelayStatus.ReservationRefused;
         }
@@ -57,11 +57,11 @@ internal sealed class RelayTable(RelayServiceOptions options)
     /// <summary>Returns whether the peer has an active reservation.</summary>
     public bool HasReservation(PeerId peer, DateTimeOffset now) => _reservations.TryGetValue(peer, out var r) && r.Expires > now;
 
-    /// <summary>Opens a circuit. Pass the circuit to <see cref="End"/> when it closes.</summary>
-    public RelayStatus Begin(PeerId source, PeerId target, string ip, DateTimeOffset now, out Circuit? circuit)
+    /// <summary>Opens a circuit. Pass the circuit to <see cref="CloseCircuit"/> when it closes.</summary>
+    public RelayStatus OpenCircuit(PeerId source, PeerId target, string ip, DateTimeOffset now, out Circuit? circuit)
     {
         circuit = null;
-        if (!_rates.TryTake(ip, now))
+        if (!_rateLimiter.TryTake(ip, now))
         {
             return RelayStatus.ResourceLimitExceeded;
         }
@@ -93,7 +93,7 @@ internal sealed class RelayTable(RelayServiceOptions options)
     }
 
     /// <summary>Releases a closed circuit. Call this exactly once per circuit.</summary>
-    public void End(Circuit circuit)
+    public void CloseCircuit(Circuit circuit)
     {
         CircuitCount--;
         Decrement(_circuitsFrom, circuit.Source);
@@ -101,7 +101,7 @@ internal sealed class RelayTable(RelayServiceOptions options)
     }
 
     /// <summary>Removes a peer's reservation after its last connection closes.</summary>
-    public void PeerGone(PeerId peer) => _reservations.Remove(peer);
+    public void RemoveReservation(PeerId peer) => _reservations.Remove(peer);
 
     private static void Decrement(Dictionary<PeerId, int> counts, PeerId peer)
     {

@@ -11,11 +11,11 @@ namespace Hyperspace.Libp2p.Relay;
 /// <param name="Expires">The expiry time, in whole seconds.</param>
 public sealed record ReservationVoucher(PeerId Relay, PeerId Peer, DateTimeOffset Expires)
 {
-    private static readonly RecordEnvelope Kind = new("libp2p-relay-rsvp", new byte[] { 0x03, 0x02 });
+    private static readonly RecordEnvelope VoucherEnvelope = new("libp2p-relay-rsvp", new byte[] { 0x03, 0x02 });
 
     /// <summary>Returns the voucher in an envelope signed with the relay's key.</summary>
     public byte[] Seal(KeyPair relayKeys) =>
-        Kind.Seal(
+        VoucherEnvelope.Seal(
             relayKeys,
             new Voucher
             {
@@ -30,7 +30,7 @@ public sealed record ReservationVoucher(PeerId Relay, PeerId Peer, DateTimeOffse
     /// </summary>
     public static ReservationVoucher? TryOpen(ReadOnlySpan<byte> envelope, PeerId relay)
     {
-        if (!Kind.TryOpen(envelope, relay, out var payload))
+        if (!VoucherEnvelope.TryOpen(envelope, relay, out var payload))
         {
             return null;
         }

@@ -87,12 +87,12 @@ public static class RpcUnary
         CancellationToken cancellationToken = default
     )
     {
-        ReadOnlyMemory<byte>? answer = null;
+        ReadOnlyMemory<byte>? response = null;
         await foreach (var frame in rpc.CallAsync(peer, method, payload, deadline, cancellationToken).ConfigureAwait(false))
         {
-            answer = answer is null ? frame : throw new RpcException(RpcStatus.Internal, $"The peer returned more than one frame for unary method '{method}'.");
+            response = response is null ? frame : throw new RpcException(RpcStatus.Internal, $"The peer returned more than one frame for unary method '{method}'.");
         }
 
-        return answer ?? throw new RpcException(RpcStatus.Internal, $"The peer completed '{method}' without returning a response.");
+        return response ?? throw new RpcException(RpcStatus.Internal, $"The peer completed '{method}' without returning a response.");
     }
 }

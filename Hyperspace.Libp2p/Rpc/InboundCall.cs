@@ -12,13 +12,13 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
     private bool _insideFrame;
 
     // Set when the call completes or the caller aborts it, whichever happens first.
-    private bool _isOver;
+    private bool _isFinished;
 
     /// <summary>Sends an error response and closes the write side of the stream.</summary>
     public async Task RefuseAsync(RpcException failure, CancellationToken cancellationToken)
     {
         using var timer = new TimedCancellation(ErrorTimeout, time, cancellationToken);
-        await stream.WriteLastAsync(RpcFrames.Error(failure.Status, failure.Message), timer.Token).ConfigureAwait(false);
+        await stream.WriteLastAsync(RpcFrames.EncodeError(failure.Status, failure.Message), timer.Token).ConfigureAwait(false);
     }
 
     /// <summary>Handles the call. If the stream fails or stalls, this method throws and the switch resets the stream.</summary>
@@ -75,7 +75,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         var (started, status) = (time.GetTimestamp(), nameof(RpcStatus.Unavailable));
         try
         {
-            await RunWithinAsync(request, handler, stopping, cancellationToken).ConfigureAwait(false);
+            await RunWithDeadlineAsync(request, handler, stopping, cancellationToken).ConfigureAwait(false);
             status = RpcMeasurement.Ok;
         }
         catch (RpcException e)
@@ -85,18 +85,18 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         }
         finally
         {
-            RpcMeasurement.End(Libp2pTelemetry.ServerCalls, activity, request.Method, status, time.GetElapsedTime(started));
+            RpcMeasurement.RecordCompletion(Libp2pTelemetry.ServerCalls, activity, request.Method, status, time.GetElapsedTime(started));
         }
     }
 
     private Activity? StartActivity(Request request)
     {
-        if (request.Traceparent.Length == 0 && !(Libp2pTelemetry.Activities.HasListeners() && options.BeginTraces.Contains(request.Method)))
+        if (request.Traceparent.Length == 0 && !(Libp2pTelemetry.Activities.HasListeners() && options.RootTraceMethods.Contains(request.Method)))
         {
             return null;
         }
 
-        var parent = traces.ParentOf(stream.RemotePeer, request.Traceparent);
+        var parent = traces.GetParentContext(stream.RemotePeer, request.Traceparent);
         if (request.Traceparent.Length == 0 && parent != default && TraceContext.Rate is not null)
         {
             // The caller's trace budget is exhausted and there is no trace to propagate.
@@ -104,23 +104,23 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         }
 
         return TraceContext
-            .Start(Libp2pTelemetry.Activities, request.Method, ActivityKind.Server, parent, TraceContext.OfStranger)
+            .Start(Libp2pTelemetry.Activities, request.Method, ActivityKind.Server, parent, TraceContext.StrangerCallTags)
             ?.SetTag("rpc.system.name", Libp2pTelemetry.RpcSystem)
             .SetTag("rpc.method", request.Method)
             .SetTag("hyperspace.peer.id", stream.RemotePeer.ToString());
     }
 
-    private async Task RunWithinAsync(Request request, RpcHandler handler, CancellationToken stopping, CancellationToken cancellationToken)
+    private async Task RunWithDeadlineAsync(Request request, RpcHandler handler, CancellationToken stopping, CancellationToken cancellationToken)
     {
-        var allowed = RpcFrames.DeadlineOf(request, options);
+        var allowed = RpcFrames.GetTimeout(request, options);
         using var timer = new TimedCancellation(allowed, time, stopping, cancellationToken);
         var call = new RpcCall(stream.RemotePeer, request.Method, request.Payload.Memory, time.GetUtcNow() + allowed);
-        var caller = WatchCallerAsync(timer);
+        var callerWatch = WatchCallerAsync(timer);
         try
         {
             var last = await RunHandlerAsync(handler, call, timer).ConfigureAwait(false);
             _insideFrame = true;
-            await stream.WriteLastAsync((byte[])[.. last, .. RpcFrames.End()], timer.Token).ConfigureAwait(false);
+            await stream.WriteLastAsync((byte[])[.. last, .. RpcFrames.EncodeEnd()], timer.Token).ConfigureAwait(false);
             _insideFrame = false;
         }
         catch (RpcException)
@@ -136,9 +136,9 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         finally
         {
             // The watch task ends when the switch closes the stream. Await it only if it is the one canceling this call.
-            if (Interlocked.Exchange(ref _isOver, true))
+            if (Interlocked.Exchange(ref _isFinished, true))
             {
-                await caller.ConfigureAwait(false);
+                await callerWatch.ConfigureAwait(false);
             }
 
             await timer.CancelAsync().ConfigureAwait(false);
@@ -151,7 +151,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
     /// </summary>
     private async Task<byte[]> RunHandlerAsync(RpcHandler handler, RpcCall call, TimedCancellation timer)
     {
-        var frames = Guard(call, () => handler(call, timer.Token).GetAsyncEnumerator(timer.Token));
+        var frames = StartHandler(call, () => handler(call, timer.Token).GetAsyncEnumerator(timer.Token));
         var (next, last) = (Task.FromResult(false), Array.Empty<byte>());
         try
         {
@@ -176,12 +176,12 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
                     throw new RpcException(RpcStatus.ResourceExhausted, $"A response frame of '{call.Method}' exceeds the maximum of {options.MaxFrameBytes} bytes.");
                 }
 
-                last = RpcFrames.Payload(frame);
+                last = RpcFrames.EncodePayload(frame);
             }
         }
         catch (Exception e) when (next.IsFaulted && e is not RpcException)
         {
-            throw Failed(call, e);
+            throw OnHandlerFailed(call, e);
         }
         catch (OperationCanceledException) when (!timer.Token.IsCancellationRequested)
         {
@@ -200,7 +200,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         }
     }
 
-    private IAsyncEnumerator<ReadOnlyMemory<byte>> Guard(RpcCall call, Func<IAsyncEnumerator<ReadOnlyMemory<byte>>> start)
+    private IAsyncEnumerator<ReadOnlyMemory<byte>> StartHandler(RpcCall call, Func<IAsyncEnumerator<ReadOnlyMemory<byte>>> start)
     {
         try
         {
@@ -208,11 +208,11 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         }
         catch (Exception e) when (e is not RpcException)
         {
-            throw Failed(call, e);
+            throw OnHandlerFailed(call, e);
         }
     }
 
-    private RpcException Failed(RpcCall call, Exception e)
+    private RpcException OnHandlerFailed(RpcCall call, Exception e)
     {
         logger.LogError(e, "RPC handler for {Method} failed for caller {Caller}.", call.Method, call.Caller);
         return new RpcException(RpcStatus.Internal, $"Method '{call.Method}' failed on the remote peer. See that peer's log for details.");
@@ -248,7 +248,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
             isGone = true;
         }
 
-        if (isGone && !Interlocked.Exchange(ref _isOver, true))
+        if (isGone && !Interlocked.Exchange(ref _isFinished, true))
         {
             stream.Reset();
             await call.CancelAsync().ConfigureAwait(false);

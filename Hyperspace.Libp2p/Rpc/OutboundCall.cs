@@ -17,7 +17,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private string _status = nameof(RpcStatus.Cancelled);
     private Task _sending = Task.CompletedTask;
     private CancellationToken _stopping;
-    private CancellationToken _cancelled;
+    private CancellationToken _callerToken;
     private bool _ended;
 
     /// <summary>Opens the stream and starts sending the request.</summary>
@@ -37,7 +37,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
 
     private async Task SendAsync(ReadOnlyMemory<byte> payload, TimeSpan deadline, CancellationToken stopping, CancellationToken cancellationToken)
     {
-        (_stopping, _cancelled) = (stopping, cancellationToken);
+        (_stopping, _callerToken) = (stopping, cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
         if (method.Length == 0 || method.Length > options.MaxMethodLength)
         {
@@ -69,10 +69,10 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
-            throw Translate(e) is RpcException failed ? new RpcException(failed.Status, failed.Message, e) { IsUnsent = true } : Translate(e);
+            throw TranslateException(e) is RpcException failed ? new RpcException(failed.Status, failed.Message, e) { IsUnsent = true } : TranslateException(e);
         }
 
-        var request = RpcFrames.Request(method, payload, deadline, TraceContext.Current);
+        var request = RpcFrames.EncodeRequest(method, payload, deadline, TraceContext.Current);
 
         // Not awaited, because the callee may reject the request before reading all of it and then stop opening its window.
         _sending = _stream.WriteAsync(request, _timer.Token).AsTask();
@@ -80,7 +80,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
 
     /// <summary>Reads the next response frame, or returns null when the call is complete.</summary>
     /// <exception cref="RpcException">The call failed.</exception>
-    public async ValueTask<ReadOnlyMemory<byte>?> NextAsync()
+    public async ValueTask<ReadOnlyMemory<byte>?> ReadNextFrameAsync()
     {
         try
         {
@@ -113,7 +113,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            var failure = Translate(e);
+            var failure = TranslateException(e);
             _status = (failure as RpcException)?.Status.ToString() ?? _status;
             throw failure;
         }
@@ -135,16 +135,16 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         }
 
         _timer?.Dispose();
-        RpcMeasurement.End(Libp2pTelemetry.ClientCalls, _activity, method, _status, time.GetElapsedTime(_startedAt));
+        RpcMeasurement.RecordCompletion(Libp2pTelemetry.ClientCalls, _activity, method, _status, time.GetElapsedTime(_startedAt));
     }
 
-    private Exception Translate(Exception e) =>
+    private Exception TranslateException(Exception e) =>
         e switch
         {
             MessageTooLargeException => new RpcException(RpcStatus.ResourceExhausted, $"The peer's response is too large: {e.Message}", e),
             MessageFramingException or InvalidProtocolBufferException => new RpcException(RpcStatus.Internal, "The peer's response is not a valid RPC message.", e),
             IOException or ObjectDisposedException => new RpcException(RpcStatus.Unavailable, $"The call to '{method}' failed: {e.Message}", e),
-            _ when _cancelled.IsCancellationRequested => new OperationCanceledException($"The call to '{method}' was canceled.", e, _cancelled),
+            _ when _callerToken.IsCancellationRequested => new OperationCanceledException($"The call to '{method}' was canceled.", e, _callerToken),
             _ when _stopping.IsCancellationRequested => new RpcException(RpcStatus.Unavailable, "This peer is shutting down.", e),
             _ => new RpcException(RpcStatus.DeadlineExceeded, $"The call to '{method}' exceeded its deadline. The outcome is unknown.", e),
         };

@@ -14,7 +14,7 @@ internal static class RpcFrames
     private const int MaxErrorLength = 256;
     private const int MaxTraceLength = 128;
 
-    public static byte[] Request(string method, ReadOnlyMemory<byte> payload, TimeSpan deadline, string? traceparent) =>
+    public static byte[] EncodeRequest(string method, ReadOnlyMemory<byte> payload, TimeSpan deadline, string? traceparent) =>
         new Request
         {
             Version = Version,
@@ -24,15 +24,15 @@ internal static class RpcFrames
             Traceparent = traceparent is { Length: <= MaxTraceLength } ? traceparent : "",
         }.ToLengthPrefixed();
 
-    public static byte[] Payload(ReadOnlyMemory<byte> payload) => new Response { Payload = UnsafeByteOperations.UnsafeWrap(payload) }.ToLengthPrefixed();
+    public static byte[] EncodePayload(ReadOnlyMemory<byte> payload) => new Response { Payload = UnsafeByteOperations.UnsafeWrap(payload) }.ToLengthPrefixed();
 
-    public static byte[] Error(RpcStatus status, string message) =>
+    public static byte[] EncodeError(RpcStatus status, string message) =>
         new Response
         {
             Error = new Error { Status = (uint)status, Message = message.Length <= MaxErrorLength ? message : message[..MaxErrorLength] },
         }.ToLengthPrefixed();
 
-    public static byte[] End() => new Response { End = new End() }.ToLengthPrefixed();
+    public static byte[] EncodeEnd() => new Response { End = new End() }.ToLengthPrefixed();
 
     /// <summary>Parses and validates a request. Does not check that the method exists.</summary>
     /// <exception cref="RpcException">The request is invalid. The exception holds the status to return to the caller.</exception>
@@ -64,7 +64,7 @@ internal static class RpcFrames
     }
 
     /// <summary>Returns the time allowed for a request, capped at the maximum deadline.</summary>
-    public static TimeSpan DeadlineOf(Request request, RpcOptions options)
+    public static TimeSpan GetTimeout(Request request, RpcOptions options)
     {
         var limit = options.MaxDeadline;
         return request.DeadlineMs == 0 || request.DeadlineMs > limit.TotalMilliseconds ? limit : TimeSpan.FromMilliseconds(request.DeadlineMs);

@@ -30,7 +30,7 @@ public static class RpcLimits
     /// <summary>
     /// The maximum number of traced inbound calls per peer per minute. The limit is needed because the caller decides whether a call has a trace.
     /// </summary>
-    public const int TracesPerMinuteAndPeer = 60;
+    public const int TracesPerMinutePerPeer = 60;
 
     /// <summary>The maximum total number of traced inbound calls per minute.</summary>
     public const int TracesPerMinute = 600;

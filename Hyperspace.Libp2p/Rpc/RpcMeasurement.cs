@@ -15,7 +15,7 @@ internal static class RpcMeasurement
     /// <param name="method">The method name. Must be a known method, not untrusted input.</param>
     /// <param name="status">The call's final status.</param>
     /// <param name="duration">The call's duration.</param>
-    public static void End(Histogram<double> calls, Activity? activity, string method, string status, TimeSpan duration)
+    public static void RecordCompletion(Histogram<double> calls, Activity? activity, string method, string status, TimeSpan duration)
     {
         if (activity is not null)
         {

@@ -24,7 +24,7 @@ public sealed record RpcOptions
     /// <summary>
     /// The methods that start a new trace when the caller sends no trace context. Other methods are traced only as part of the caller's trace.
     /// </summary>
-    public IReadOnlySet<string> BeginTraces { get; init; } = new HashSet<string>();
+    public IReadOnlySet<string> RootTraceMethods { get; init; } = new HashSet<string>();
 
     /// <inheritdoc cref="RpcLimits.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; init; } = RpcLimits.RequestTimeout;

@@ -87,7 +87,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
         await using (call.ConfigureAwait(false))
         {
             await call.StartAsync(payload, deadline, _stopping.Token, cancellationToken).ConfigureAwait(false);
-            while (await call.NextAsync().ConfigureAwait(false) is { } frame)
+            while (await call.ReadNextFrameAsync().ConfigureAwait(false) is { } frame)
             {
                 yield return frame;
             }
@@ -148,19 +148,19 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     {
         lock (_gate)
         {
-            var ofPeer = _callsByPeer.GetValueOrDefault(peer);
+            var peerCalls = _callsByPeer.GetValueOrDefault(peer);
             if (_stopped)
             {
                 return new RpcException(RpcStatus.Unavailable, "The peer is shutting down.");
             }
 
-            if (_calls >= _options.MaxCalls || ofPeer >= _options.MaxCallsPerPeer)
+            if (_calls >= _options.MaxCalls || peerCalls >= _options.MaxCallsPerPeer)
             {
                 return new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent calls. Retry after some calls have completed.");
             }
 
             _calls++;
-            _callsByPeer[peer] = ofPeer + 1;
+            _callsByPeer[peer] = peerCalls + 1;
             return null;
         }
     }

@@ -13,13 +13,13 @@ internal sealed class TraceBudget(TimeProvider time)
     private readonly Lock _gate = new();
 
     // Calls with and without a trace context have separate budgets, so that a busy caller's many untraced calls cannot crowd out its few traced calls.
-    private readonly RequestRates<(PeerId Caller, bool IsTraced)> _callers = new(RpcLimits.TracesPerMinuteAndPeer, MaxCallers);
-    private readonly RequestRates<bool> _all = new(RpcLimits.TracesPerMinute, 1);
+    private readonly KeyedRateLimiter<(PeerId Caller, bool IsTraced)> _perCallerLimiter = new(RpcLimits.TracesPerMinutePerPeer, MaxCallers);
+    private readonly KeyedRateLimiter<bool> _globalLimiter = new(RpcLimits.TracesPerMinute, 1);
 
     /// <summary>Returns the parent context for a call's activity, or the default value to start a new trace.</summary>
     /// <param name="caller">The calling peer.</param>
     /// <param name="traceparent">The <c>traceparent</c> value from the request, which is untrusted.</param>
-    public ActivityContext ParentOf(PeerId caller, string traceparent)
+    public ActivityContext GetParentContext(PeerId caller, string traceparent)
     {
         var isTraced = ActivityContext.TryParse(traceparent, null, isRemote: true, out var parent);
         if (isTraced && !parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded))
@@ -30,7 +30,7 @@ internal sealed class TraceBudget(TimeProvider time)
         lock (_gate)
         {
             var now = time.GetUtcNow();
-            if (_callers.TryTake((caller, isTraced), now) && _all.TryTake(true, now))
+            if (_perCallerLimiter.TryTake((caller, isTraced), now) && _globalLimiter.TryTake(true, now))
             {
                 return parent;
             }

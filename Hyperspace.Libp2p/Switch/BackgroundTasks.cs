@@ -21,7 +21,7 @@ internal sealed class BackgroundTasks(ILogger logger)
                 return;
             }
 
-            var task = StartAlone(work);
+            var task = StartWithoutContext(work);
             _running.Add(task);
             _ = RemoveAsync(task);
         }
@@ -38,7 +38,7 @@ internal sealed class BackgroundTasks(ILogger logger)
         }
     }
 
-    private static Task StartAlone(Func<Task> work)
+    private static Task StartWithoutContext(Func<Task> work)
     {
         if (ExecutionContext.IsFlowSuppressed())
         {

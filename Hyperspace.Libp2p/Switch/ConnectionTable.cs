@@ -9,7 +9,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// epoch, so observers see every disconnect and reconnect, even in quick succession. A peer with only limited connections does not count as connected, because
 /// most protocols cannot run over them.
 /// </summary>
-internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPerIp)
+internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int maxInboundPerIp)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<PeerId, Entry> _peers = [];
@@ -48,11 +48,11 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
     }
 
     /// <summary>Returns false if another inbound connection from the IP group would exceed a limit, so that the caller can skip the upgrade.</summary>
-    public bool HasRoomFor(IPAddress? group)
+    public bool CanAccept(IPAddress? group)
     {
         lock (_gate)
         {
-            return _count < max && (group is null || _inboundByIp.GetValueOrDefault(group) < maxInboundPerIp);
+            return _count < maxConnections && (group is null || _inboundByIp.GetValueOrDefault(group) < maxInboundPerIp);
         }
     }
 
@@ -64,7 +64,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
         lock (_gate)
         {
             group = connection.Inbound ? group : null;
-            if (_count >= max || (group is not null && _inboundByIp.GetValueOrDefault(group) >= maxInboundPerIp))
+            if (_count >= maxConnections || (group is not null && _inboundByIp.GetValueOrDefault(group) >= maxInboundPerIp))
             {
                 return false;
             }
@@ -121,13 +121,13 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
     /// <summary>
     /// Returns the best connection to a peer, or null. A limited connection is returned only if it is allowed and no other connection exists.
     /// </summary>
-    public PeerConnection? Pick(PeerId peer, bool orLimited = false) => Pick(peer, c => !c.Limited) ?? (orLimited ? Pick(peer, _ => true) : null);
+    public PeerConnection? SelectBest(PeerId peer, bool allowLimited = false) => SelectBest(peer, c => !c.Limited) ?? (allowLimited ? SelectBest(peer, _ => true) : null);
 
     /// <summary>
     /// Returns the oldest usable connection to a peer that matches the filter. While a liveness probe is pending, prefers the connection that received data
     /// most recently, because the rest may be dead.
     /// </summary>
-    public PeerConnection? Pick(PeerId peer, Predicate<PeerConnection> fits)
+    public PeerConnection? SelectBest(PeerId peer, Predicate<PeerConnection> filter)
     {
         lock (_gate)
         {
@@ -137,13 +137,13 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
             }
 
             PeerConnection? best = null;
-            var silence = false;
+            var anyAwaitingProbe = false;
             foreach (var connection in entry.Connections)
             {
-                if (connection.IsUsable && fits(connection))
+                if (connection.IsUsable && filter(connection))
                 {
-                    silence |= connection.IsSilent;
-                    best = best is null || (silence && connection.HeardAt > best.HeardAt) ? connection : best;
+                    anyAwaitingProbe |= connection.HasPendingProbe;
+                    best = best is null || (anyAwaitingProbe && connection.LastReceivedAt > best.LastReceivedAt) ? connection : best;
                 }
             }
 
@@ -152,7 +152,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
     }
 
     /// <summary>Returns a usable outbound connection to an address, or null.</summary>
-    public PeerConnection? DialedTo(Multiaddr address)
+    public PeerConnection? FindOutbound(Multiaddr address)
     {
         lock (_gate)
         {
@@ -161,7 +161,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
     }
 
     /// <summary>Returns the connections to a peer.</summary>
-    public IReadOnlyList<PeerConnection> Of(PeerId peer)
+    public IReadOnlyList<PeerConnection> GetConnections(PeerId peer)
     {
         lock (_gate)
         {
@@ -179,7 +179,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
     }
 
     /// <summary>Returns the peer's connection epoch, or 0 if it is not connected.</summary>
-    public long EpochOf(PeerId peer)
+    public long GetEpoch(PeerId peer)
     {
         lock (_gate)
         {

@@ -17,8 +17,8 @@ internal static class ConnectionTrimmer
     /// Returns the connections to close to reach the low watermark, or none if the count does not exceed the high watermark. Skips protected connections and
     /// those in their grace period. Limited connections are closed first, then those with the lowest tag value, the fewest streams and the longest idle time.
     /// </summary>
-    public static IReadOnlyList<T> Choose<T>(IReadOnlyCollection<TrimCandidate<T>> connections, int high, int low, TimeSpan grace) =>
-        connections.Count <= high
+    public static IReadOnlyList<T> SelectConnectionsToClose<T>(IReadOnlyCollection<TrimCandidate<T>> connections, int highWater, int lowWater, TimeSpan grace) =>
+        connections.Count <= highWater
             ? []
             :
             [
@@ -28,7 +28,7 @@ internal static class ConnectionTrimmer
                     .ThenBy(c => c.Value)
                     .ThenBy(c => c.Streams)
                     .ThenByDescending(c => c.Idle)
-                    .Take(connections.Count - low)
+                    .Take(connections.Count - lowWater)
                     .Select(c => c.Item),
             ];
 }

@@ -16,23 +16,23 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
     /// <param name="expected">The expected id of the remote peer, or null if unknown.</param>
     /// <param name="cancellationToken">Cancels the upgrade.</param>
     /// <exception cref="IOException">The remote peer violated a protocol, has an unexpected id, is this peer, or timed out.</exception>
-    public async Task<Upgraded> UpgradeAsync(RawConnection raw, bool inbound, PeerId? expected, CancellationToken cancellationToken)
+    public async Task<UpgradedConnection> UpgradeAsync(RawConnection raw, bool inbound, PeerId? expected, CancellationToken cancellationToken)
     {
-        using var limit = new TimedCancellation(options.UpgradeTimeout, options.TimeProvider, cancellationToken);
+        using var timeout = new TimedCancellation(options.UpgradeTimeout, options.TimeProvider, cancellationToken);
         var stream = raw.Stream;
         try
         {
             if (raw.Handshake is not null)
             {
-                stream = await raw.Handshake(limit.Token).ConfigureAwait(false);
+                stream = await raw.Handshake(timeout.Token).ConfigureAwait(false);
             }
 
-            return await UpgradeAsync(raw with { Stream = stream }, inbound, expected, limit).ConfigureAwait(false);
+            return await UpgradeAsync(raw with { Stream = stream }, inbound, expected, timeout).ConfigureAwait(false);
         }
         catch (Exception e)
         {
             await stream.DisposeAsync().ConfigureAwait(false);
-            if (e is OperationCanceledException && limit.TimedOut)
+            if (e is OperationCanceledException && timeout.TimedOut)
             {
                 throw new DialTimeoutException($"The connection upgrade with {raw.RemoteAddress} timed out after {options.UpgradeTimeout.TotalSeconds} s.", e);
             }
@@ -41,17 +41,17 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
         }
     }
 
-    private async Task<Upgraded> UpgradeAsync(RawConnection raw, bool inbound, PeerId? expected, TimedCancellation limit)
+    private async Task<UpgradedConnection> UpgradeAsync(RawConnection raw, bool inbound, PeerId? expected, TimedCancellation timeout)
     {
-        var cancellationToken = limit.Token;
-        var clear = new ClearChannel(raw.Stream);
+        var cancellationToken = timeout.Token;
+        var plaintext = new PlaintextChannel(raw.Stream);
         SecureChannel? secure = null;
         try
         {
-            await SelectAsync(clear, inbound, NoiseHandshake.Protocol, cancellationToken).ConfigureAwait(false);
+            await SelectAsync(plaintext, inbound, NoiseHandshake.Protocol, cancellationToken).ConfigureAwait(false);
             using var handshake = new NoiseHandshake(!inbound, options.KeyPair, options.EarlyMuxer ? Muxers : [], expected);
-            var session = await clear.HandshakeAsync(handshake, cancellationToken).ConfigureAwait(false);
-            secure = new SecureChannel(clear, session);
+            var session = await plaintext.HandshakeAsync(handshake, cancellationToken).ConfigureAwait(false);
+            secure = new SecureChannel(plaintext, session);
             if (session.RemotePeer == options.KeyPair.PeerId)
             {
                 throw new IOException($"Cannot connect to self: {raw.RemoteAddress} is this peer.");
@@ -62,11 +62,11 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
                 await SelectAsync(secure, inbound, YamuxSession.Protocol, cancellationToken).ConfigureAwait(false);
             }
 
-            return new Upgraded(raw.Stream, secure, session.RemotePeer, raw.RemoteAddress, inbound, session.Muxer is not null, raw.Limited);
+            return new UpgradedConnection(raw.Stream, secure, session.RemotePeer, raw.RemoteAddress, inbound, session.Muxer is not null, raw.Limited);
         }
         catch
         {
-            clear.Received.Dispose();
+            plaintext.Received.Dispose();
             secure?.Dispose();
             throw;
         }

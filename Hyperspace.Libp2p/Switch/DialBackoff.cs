@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// Tracks the dial backoff for each peer and address. The delay doubles with each failure, up to a maximum. Jitter scales each delay to between 50% and 100% so
 /// that many peers do not retry simultaneously. At capacity, the oldest failure is evicted.
 /// </summary>
-internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, TimeProvider time, Func<double> random)
+internal sealed class DialBackoff(TimeSpan initialBackoff, TimeSpan maxBackoff, int maxEntries, TimeProvider time, Func<double> random)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<(PeerId Peer, Multiaddr Address), LinkedListNode<Entry>> _index = [];
@@ -24,7 +24,7 @@ internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, 
     }
 
     /// <summary>Returns the time until the address may be dialed again, or zero if it may be dialed now.</summary>
-    public TimeSpan WaitFor(PeerId peer, Multiaddr address)
+    public TimeSpan GetRemainingDelay(PeerId peer, Multiaddr address)
     {
         lock (_gate)
         {
@@ -33,13 +33,13 @@ internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, 
                 return TimeSpan.Zero;
             }
 
-            var left = node.Value.Wait - time.GetElapsedTime(node.Value.At);
-            return left > TimeSpan.Zero ? left : TimeSpan.Zero;
+            var remaining = node.Value.Wait - time.GetElapsedTime(node.Value.At);
+            return remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero;
         }
     }
 
     /// <summary>Records a failed dial.</summary>
-    public void Failed(PeerId peer, Multiaddr address)
+    public void RecordFailure(PeerId peer, Multiaddr address)
     {
         lock (_gate)
         {
@@ -56,12 +56,12 @@ internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, 
                 _index.Remove((oldest.Value.Peer, oldest.Value.Address));
             }
 
-            _index.Add((peer, address), _byAge.AddLast(new Entry(peer, address, failures, time.GetTimestamp(), WaitAfter(failures, random()))));
+            _index.Add((peer, address), _byAge.AddLast(new Entry(peer, address, failures, time.GetTimestamp(), ComputeDelay(failures, random()))));
         }
     }
 
     /// <summary>Clears the backoff for all of a peer's addresses after a successful connection.</summary>
-    public void Succeeded(PeerId peer)
+    public void RecordSuccess(PeerId peer)
     {
         lock (_gate)
         {
@@ -89,11 +89,11 @@ internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, 
         }
     }
 
-    /// <summary>Returns the delay after a number of failures. <paramref name="draw"/> is a random value in [0, 1).</summary>
-    internal TimeSpan WaitAfter(int failures, double draw)
+    /// <summary>Returns the delay after a number of failures. <paramref name="jitter"/> is a random value in [0, 1).</summary>
+    internal TimeSpan ComputeDelay(int failures, double jitter)
     {
-        var whole = Math.Min(cap.TotalSeconds, first.TotalSeconds * Math.Pow(2, Math.Min(failures - 1, 40)));
-        return TimeSpan.FromSeconds(whole * (0.5 + draw / 2));
+        var fullDelay = Math.Min(maxBackoff.TotalSeconds, initialBackoff.TotalSeconds * Math.Pow(2, Math.Min(failures - 1, 40)));
+        return TimeSpan.FromSeconds(fullDelay * (0.5 + jitter / 2));
     }
 
     private sealed record Entry(PeerId Peer, Multiaddr Address, int Failures, long At, TimeSpan Wait);

@@ -5,61 +5,61 @@ using Hyperspace.Libp2p.Noise;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>The cause of a failed dial, grouped by the action needed to fix it.</summary>
-public enum DialProblem
+public enum DialFailureKind
 {
     /// <summary>Any other cause, such as no route, an unsupported transport or too many concurrent dials.</summary>
     Other,
 
     /// <summary>The host is reachable, but nothing is listening on the port.</summary>
-    NobodyListens,
+    ConnectionRefused,
 
     /// <summary>The dial timed out, for example because of a firewall or because the host does not exist.</summary>
-    NoAnswer,
+    TimedOut,
 
     /// <summary>The host name could not be resolved.</summary>
-    UnknownName,
+    HostNotFound,
 
     /// <summary>The remote endpoint does not support libp2p with Noise and Yamux.</summary>
-    NoLibp2p,
+    NotLibp2p,
 
     /// <summary>The remote peer's id does not match the id in the address.</summary>
-    AnotherPeer,
+    PeerIdMismatch,
 }
 
 /// <summary>The latest failed dial to an address.</summary>
-/// <param name="Problem">The cause of the failure.</param>
+/// <param name="Kind">The cause of the failure.</param>
 /// <param name="Reason">The error message.</param>
 /// <param name="At">The time of the failure.</param>
-/// <param name="Answered">The remote peer's id if it did not match the expected id, otherwise null.</param>
-public sealed record DialFailure(DialProblem Problem, string Reason, DateTimeOffset At, PeerId? Answered = null)
+/// <param name="ActualPeer">The remote peer's id if it did not match the expected id, otherwise null.</param>
+public sealed record DialFailure(DialFailureKind Kind, string Reason, DateTimeOffset At, PeerId? ActualPeer = null)
 {
     /// <summary>Classifies the exception from a failed dial.</summary>
-    public static DialFailure Of(IOException failure, DateTimeOffset at)
+    public static DialFailure FromException(IOException failure, DateTimeOffset at)
     {
         ArgumentNullException.ThrowIfNull(failure);
         return new DialFailure(
             failure switch
             {
-                DialTimeoutException => DialProblem.NoAnswer,
-                NoiseException { Answered: not null } => DialProblem.AnotherPeer,
-                ProtocolViolationException or EndOfStreamException => DialProblem.NoLibp2p,
-                { InnerException: SocketException socket } => ProblemOf(socket.SocketErrorCode),
-                _ => DialProblem.Other,
+                DialTimeoutException => DialFailureKind.TimedOut,
+                NoiseException { ActualPeer: not null } => DialFailureKind.PeerIdMismatch,
+                ProtocolViolationException or EndOfStreamException => DialFailureKind.NotLibp2p,
+                { InnerException: SocketException socket } => Classify(socket.SocketErrorCode),
+                _ => DialFailureKind.Other,
             },
             failure.Message,
             at,
-            (failure as NoiseException)?.Answered
+            (failure as NoiseException)?.ActualPeer
         );
     }
 
-    private static DialProblem ProblemOf(SocketError error) =>
+    private static DialFailureKind Classify(SocketError error) =>
         error switch
         {
-            SocketError.ConnectionRefused => DialProblem.NobodyListens,
-            SocketError.TimedOut or SocketError.HostUnreachable => DialProblem.NoAnswer,
-            SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => DialProblem.UnknownName,
-            SocketError.ConnectionReset => DialProblem.NoLibp2p,
-            _ => DialProblem.Other,
+            SocketError.ConnectionRefused => DialFailureKind.ConnectionRefused,
+            SocketError.TimedOut or SocketError.HostUnreachable => DialFailureKind.TimedOut,
+            SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => DialFailureKind.HostNotFound,
+            SocketError.ConnectionReset => DialFailureKind.NotLibp2p,
+            _ => DialFailureKind.Other,
         };
 }
 
@@ -69,18 +69,18 @@ internal sealed class DialTimeoutException(string message, Exception? inner = nu
 /// <summary>
 /// Stores the latest failure of each address that is currently failing. At capacity, the oldest failure is evicted. This type is thread-safe.
 /// </summary>
-internal sealed class DialFailures(int max, TimeProvider time)
+internal sealed class DialFailureCache(int max, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<Multiaddr, DialFailure> _last = [];
 
     /// <summary>Records a failed dial.</summary>
-    public void Failed(Multiaddr address, IOException failure)
+    public void RecordFailure(Multiaddr address, IOException failure)
     {
         lock (_gate)
         {
             _last.Remove(address);
-            _last.Add(address, DialFailure.Of(failure, time.GetUtcNow()));
+            _last.Add(address, DialFailure.FromException(failure, time.GetUtcNow()));
             if (_last.Count > max)
             {
                 _last.RemoveAt(0);
@@ -89,7 +89,7 @@ internal sealed class DialFailures(int max, TimeProvider time)
     }
 
     /// <summary>Clears the failure for an address after a successful dial.</summary>
-    public void Succeeded(Multiaddr address)
+    public void RecordSuccess(Multiaddr address)
     {
         lock (_gate)
         {

@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p.Switch;
 internal static class DialOrder
 {
     /// <summary>Sorts addresses: TCP first, then WebSocket, then relay. Addresses of equal rank keep their order (most recently seen first).</summary>
-    public static IEnumerable<Multiaddr> Of(IEnumerable<Multiaddr> addresses) => addresses.OrderBy(Rank);
+    public static IEnumerable<Multiaddr> Sort(IEnumerable<Multiaddr> addresses) => addresses.OrderBy(Rank);
 
     private static int Rank(Multiaddr address) =>
         address.IsRelayed ? 2

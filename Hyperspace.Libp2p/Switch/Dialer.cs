@@ -20,11 +20,11 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         new(options.DialBackoff, options.MaxDialBackoff, options.MaxKnownPeers, options.TimeProvider, Random.Shared.NextDouble);
 
     /// <summary>The latest failure of each address that is currently failing.</summary>
-    public DialFailures Failures { get; } = new(options.MaxDialFailures, options.TimeProvider);
+    public DialFailureCache Failures { get; } = new(options.MaxDialFailures, options.TimeProvider);
 
     /// <summary>Dials one address immediately, ignoring any backoff.</summary>
     /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
-    public async Task<Upgraded> DialAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
+    public async Task<UpgradedConnection> DialAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
     {
         if (!await _slots.WaitAsync(options.ConnectTimeout, cancellationToken).ConfigureAwait(false))
         {
@@ -34,15 +34,15 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         try
         {
             var dialed = await AttemptAsync(address, expected, cancellationToken).ConfigureAwait(false);
-            Failures.Succeeded(address);
+            Failures.RecordSuccess(address);
             return dialed;
         }
         catch (IOException e) when (!cancellationToken.IsCancellationRequested)
         {
-            Failures.Failed(address, e);
+            Failures.RecordFailure(address, e);
             if (expected is not null)
             {
-                Backoff.Failed(expected, address);
+                Backoff.RecordFailure(expected, address);
             }
 
             throw;
@@ -55,16 +55,16 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
 
     /// <summary>Dials a peer's addresses, skipping any in backoff, and returns the first successful connection.</summary>
     /// <exception cref="IOException">No dial to the peer succeeded.</exception>
-    public async Task<Upgraded> DialAnyAsync(PeerId peer, IEnumerable<Multiaddr> addresses)
+    public async Task<UpgradedConnection> DialAnyAsync(PeerId peer, IEnumerable<Multiaddr> addresses)
     {
-        var known = DialOrder.Of(addresses.Where(a => transportFor(a) is not null)).ToArray();
-        var ready = known.Where(a => Backoff.WaitFor(peer, a) == TimeSpan.Zero).Take(options.MaxAddressesPerDial).ToArray();
+        var known = DialOrder.Sort(addresses.Where(a => transportFor(a) is not null)).ToArray();
+        var ready = known.Where(a => Backoff.GetRemainingDelay(peer, a) == TimeSpan.Zero).Take(options.MaxAddressesPerDial).ToArray();
         if (ready.Length == 0)
         {
             throw new IOException(
                 known.Length == 0
                     ? $"No dialable address is known for {peer}. Dial the peer by address first."
-                    : $"A recent dial to {peer} failed. The next attempt is allowed in {known.Min(a => Backoff.WaitFor(peer, a)).TotalSeconds:0.#} s."
+                    : $"A recent dial to {peer} failed. The next attempt is allowed in {known.Min(a => Backoff.GetRemainingDelay(peer, a)).TotalSeconds:0.#} s."
             );
         }
 
@@ -72,7 +72,7 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         {
             return await StaggeredRace
                 .RunAsync(
-                    [.. ready.Select(a => (Func<CancellationToken, Task<Upgraded>>)(token => DialAsync(a, peer, token)))],
+                    [.. ready.Select(a => (Func<CancellationToken, Task<UpgradedConnection>>)(token => DialAsync(a, peer, token)))],
                     options.DialStagger,
                     options.TimeProvider,
                     Discard,
@@ -87,7 +87,7 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
     }
 
     /// <summary>Closes a connection that is not needed.</summary>
-    public static void Discard(Upgraded upgraded)
+    public static void Discard(UpgradedConnection upgraded)
     {
         upgraded.Transport.Dispose();
         upgraded.Channel.Dispose();
@@ -95,7 +95,7 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
 
     public void Dispose() => _slots.Dispose();
 
-    private async Task<Upgraded> AttemptAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
+    private async Task<UpgradedConnection> AttemptAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
     {
         var started = options.TimeProvider.GetTimestamp();
         try
@@ -108,25 +108,25 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         {
             Libp2pTelemetry.Dials.Record(
                 options.TimeProvider.GetElapsedTime(started).TotalSeconds,
-                new KeyValuePair<string, object?>(Libp2pTelemetry.ErrorType, Libp2pTelemetry.ErrorTypeOf(e))
+                new KeyValuePair<string, object?>(Libp2pTelemetry.ErrorType, Libp2pTelemetry.GetErrorType(e))
             );
             throw;
         }
     }
 
-    private async Task<Upgraded> ConnectAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
+    private async Task<UpgradedConnection> ConnectAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
     {
         var transport = transportFor(address)
             ?? throw new IOException(
                 $"Cannot dial '{address}': unsupported transport. Use an /ip4, /ip6 or /dns address with /tcp, optionally followed by /ws, /wss or /tls/ws."
             );
-        using var limit = new TimedCancellation(options.ConnectTimeout, options.TimeProvider, cancellationToken);
+        using var timeout = new TimedCancellation(options.ConnectTimeout, options.TimeProvider, cancellationToken);
         RawConnection raw;
         try
         {
-            raw = await transport.DialAsync(expected is null ? address : address.WithPeer(expected), limit.Token).ConfigureAwait(false);
+            raw = await transport.DialAsync(expected is null ? address : address.WithPeer(expected), timeout.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (limit.TimedOut && !cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeout.TimedOut && !cancellationToken.IsCancellationRequested)
         {
             throw new DialTimeoutException($"The connection to {address} timed out after {options.ConnectTimeout.TotalSeconds} s.");
         }

@@ -21,8 +21,8 @@ public sealed partial class Libp2pSwitch
 
         // An existing limited connection does not prevent dialing a direct connection.
         if (
-            (expected is null ? _connections.DialedTo(target) : _connections.Pick(expected, orLimited: target.IsRelayed)) is { } existing
-            && await AnswersAsync(existing, cancellationToken).ConfigureAwait(false)
+            (expected is null ? _connections.FindOutbound(target) : _connections.SelectBest(expected, allowLimited: target.IsRelayed)) is { } existing
+            && await IsResponsiveAsync(existing, cancellationToken).ConfigureAwait(false)
         )
         {
             return existing.RemotePeer;
@@ -33,17 +33,17 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>Connects to a peer using its known addresses. Relay addresses are skipped if a relayed connection already exists.</summary>
-    private Task<PeerConnection> ReachAsync(PeerId peer, CancellationToken cancellationToken) =>
+    private Task<PeerConnection> DialPeerAsync(PeerId peer, CancellationToken cancellationToken) =>
         ShareDialAsync(peer.ToString(), () => ConnectAsync(peer), cancellationToken);
 
     private async Task<PeerConnection> ConnectAsync(PeerId peer)
     {
-        if (_connections.Pick(peer) is { IsSilent: false } meanwhile)
+        if (_connections.SelectBest(peer) is { HasPendingProbe: false } current)
         {
-            return meanwhile;
+            return current;
         }
 
-        var relayed = _connections.Pick(peer, orLimited: true) is { IsSilent: false };
+        var relayed = _connections.SelectBest(peer, allowLimited: true) is { HasPendingProbe: false };
         var addresses = (_store.Find(peer)?.Addresses ?? []).Where(a => !relayed || !a.IsRelayed).ToArray();
         if (relayed && addresses.Length == 0)
         {
@@ -52,31 +52,31 @@ public sealed partial class Libp2pSwitch
 
         try
         {
-            return Enter(await _dialer.DialAnyAsync(peer, addresses).ConfigureAwait(false));
+            return AddDialedConnection(await _dialer.DialAnyAsync(peer, addresses).ConfigureAwait(false));
         }
         catch (IOException e)
         {
             // The peer may have dialed this peer at the same time.
-            if (_connections.Pick(peer) is { } theirs)
+            if (_connections.SelectBest(peer) is { } inbound)
             {
-                return theirs;
+                return inbound;
             }
 
-            _news.NotReached(peer, e.Message);
+            _peerLog.OnUnreachable(peer, e.Message);
             throw;
         }
     }
 
     private async Task<PeerConnection> ConnectAsync(Multiaddr address, PeerId? expected) =>
-        Enter(await _dialer.DialAsync(address, expected, _stopped).ConfigureAwait(false));
+        AddDialedConnection(await _dialer.DialAsync(address, expected, _stopped).ConfigureAwait(false));
 
-    private PeerConnection Enter(Upgraded dialed)
+    private PeerConnection AddDialedConnection(UpgradedConnection dialed)
     {
         _store.Confirm(dialed.RemotePeer, dialed.RemoteAddress);
-        return Install(dialed);
+        return AddConnection(dialed);
     }
 
-    private ITransport? TransportFor(Multiaddr address) => Array.Find(_transports, t => t.CanDial(address));
+    private ITransport? FindDialTransport(Multiaddr address) => Array.Find(_transports, t => t.CanDial(address));
 
     /// <summary>Deduplicates concurrent dials with the same key. Cancellation by one caller does not cancel the shared dial.</summary>
     private async Task<PeerConnection> ShareDialAsync(string key, Func<Task<PeerConnection>> dial, CancellationToken cancellationToken)
@@ -91,7 +91,7 @@ public sealed partial class Libp2pSwitch
             {
                 shared = Task.Run(dial, CancellationToken.None);
                 _dials[key] = shared;
-                _tasks.Run(() => ForgetDialAsync(key, shared));
+                _tasks.Run(() => RemoveCompletedDialAsync(key, shared));
             }
         }
 
@@ -105,7 +105,7 @@ public sealed partial class Libp2pSwitch
         }
     }
 
-    private async Task ForgetDialAsync(string key, Task dial)
+    private async Task RemoveCompletedDialAsync(string key, Task dial)
     {
         await dial.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_gate)

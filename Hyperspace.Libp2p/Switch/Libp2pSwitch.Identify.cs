@@ -5,7 +5,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Runs Identify on each new connection and pushes local changes to connected peers.</content>
 public sealed partial class Libp2pSwitch
 {
-    private bool _pushWanted;
+    private bool _pushRequested;
     private bool _pushing;
 
     /// <summary>
@@ -15,20 +15,20 @@ public sealed partial class Libp2pSwitch
 
     private async Task IdentifyAsync(PeerConnection connection)
     {
-        using var late = new CancellationTokenSource(_options.IdentifyTimeout, _options.TimeProvider);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, connection.ClosedToken);
-        if (!await _identify.IdentifyAsync(connection, either.Token).ConfigureAwait(false) && !connection.ClosedToken.IsCancellationRequested)
+        using var timeout = new CancellationTokenSource(_options.IdentifyTimeout, _options.TimeProvider);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, connection.ClosedToken);
+        if (!await _identify.IdentifyAsync(connection, linked.Token).ConfigureAwait(false) && !connection.ClosedToken.IsCancellationRequested)
         {
             // Report the peer even though Identify failed, so that observers do not wait forever.
-            _observers.Identified(_store.Remember(connection.RemotePeer), connection.Limited ? 0 : _connections.EpochOf(connection.RemotePeer), changed: false);
+            _observers.OnIdentified(_store.GetOrAdd(connection.RemotePeer), connection.Limited ? 0 : _connections.GetEpoch(connection.RemotePeer), changed: false);
         }
     }
 
-    private void Learn(PeerConnection connection, IdentifyMessage message)
+    private void OnIdentifyReceived(PeerConnection connection, IdentifyMessage message)
     {
-        connection.Clock = ClockOf(message) ?? connection.Clock;
-        var (record, changed) = _store.Learn(connection.RemotePeer, message);
-        _observers.Identified(record, connection.Limited ? 0 : _connections.EpochOf(connection.RemotePeer), changed);
+        connection.Clock = ReadRemoteClock(message) ?? connection.Clock;
+        var (record, changed) = _store.ApplyIdentify(connection.RemotePeer, message);
+        _observers.OnIdentified(record, connection.Limited ? 0 : _connections.GetEpoch(connection.RemotePeer), changed);
         ConnectionIdentified?.Invoke(connection, message);
     }
 
@@ -37,7 +37,7 @@ public sealed partial class Libp2pSwitch
     {
         lock (_gate)
         {
-            _pushWanted = true;
+            _pushRequested = true;
             if (_pushing)
             {
                 return;
@@ -55,20 +55,20 @@ public sealed partial class Libp2pSwitch
         {
             lock (_gate)
             {
-                if (!_pushWanted)
+                if (!_pushRequested)
                 {
                     _pushing = false;
                     return;
                 }
 
-                _pushWanted = false;
+                _pushRequested = false;
             }
 
             var targets = _connections
                 .All.Select(c => c.RemotePeer)
                 .Distinct()
                 .Where(p => _store.Find(p)?.Protocols.Contains(IdentifyService.PushProtocol) == true)
-                .Select(p => _connections.Pick(p, orLimited: true))
+                .Select(p => _connections.SelectBest(p, allowLimited: true))
                 .OfType<PeerConnection>();
             await Task.WhenAll(targets.Select(c => _identify.PushAsync(c, _stopped))).ConfigureAwait(false);
         }

@@ -9,7 +9,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Manages the listen and announce addresses, and accepts inbound connections.</content>
 public sealed partial class Libp2pSwitch
 {
-    private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly List<ITransportListener> _listeners = [];
     private Multiaddr[] _announced;
@@ -51,7 +51,7 @@ public sealed partial class Libp2pSwitch
         }
 
         NetworkChange.NetworkAddressChanged += OnAddressChanged;
-        await AddAsync(listeners).ConfigureAwait(false);
+        await AddListenersAsync(listeners).ConfigureAwait(false);
     }
 
     /// <summary>Starts listening on an additional address and notifies connected peers. Dispose the result to stop listening.</summary>
@@ -60,7 +60,7 @@ public sealed partial class Libp2pSwitch
     {
         ObjectDisposedException.ThrowIf(_disposed != 0, this);
         var listener = await OpenListenerAsync(address, cancellationToken).ConfigureAwait(false);
-        await AddAsync([listener]).ConfigureAwait(false);
+        await AddListenersAsync([listener]).ConfigureAwait(false);
         return listener;
     }
 
@@ -82,13 +82,13 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>Notifies connected peers that a listener's addresses changed.</summary>
-    internal void AddressesChanged() => PushIdentify();
+    internal void NotifyAddressesChanged() => PushIdentify();
 
     private Task<ITransportListener> OpenListenerAsync(Multiaddr address, CancellationToken cancellationToken) =>
         Array.Find(_transports, t => t.CanListen(address))?.ListenAsync(address, cancellationToken)
         ?? throw new IOException($"Cannot listen on '{address}': unsupported transport. Use /ip4/…/tcp/… or /ip6/…/tcp/…, optionally followed by /ws.");
 
-    private async Task AddAsync(IReadOnlyList<ITransportListener> listeners)
+    private async Task AddListenersAsync(IReadOnlyList<ITransportListener> listeners)
     {
         lock (_gate)
         {
@@ -137,7 +137,7 @@ public sealed partial class Libp2pSwitch
                 {
                     // For example, the process ran out of file handles. Existing connections continue, and accepting resumes after a delay.
                     _logger.LogWarning("Failed to accept a connection: {Reason}", e.Message);
-                    await Task.Delay(AcceptPause, _options.TimeProvider, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    await Task.Delay(AcceptRetryDelay, _options.TimeProvider, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }
             }
         }
@@ -154,8 +154,8 @@ public sealed partial class Libp2pSwitch
 
     private void Admit(RawConnection raw)
     {
-        var group = IsExempt(raw.RemoteAddress) ? null : IpGroup.Of(raw.RemoteAddress);
-        if (_connections.HasRoomFor(group) && _inbound.TryEnter(group))
+        var group = IsExempt(raw.RemoteAddress) ? null : IpGroup.From(raw.RemoteAddress);
+        if (_connections.CanAccept(group) && _inboundLimiter.TryEnter(group))
         {
             _tasks.Run(() => UpgradeInboundAsync(raw, group));
         }
@@ -173,7 +173,7 @@ public sealed partial class Libp2pSwitch
     {
         try
         {
-            _ = Install(await _upgrader.UpgradeAsync(raw, inbound: true, null, _stopped).ConfigureAwait(false));
+            _ = AddConnection(await _upgrader.UpgradeAsync(raw, inbound: true, null, _stopped).ConfigureAwait(false));
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
@@ -181,7 +181,7 @@ public sealed partial class Libp2pSwitch
         }
         finally
         {
-            _inbound.Leave(group);
+            _inboundLimiter.Leave(group);
         }
     }
 }

@@ -9,7 +9,7 @@ public sealed partial class Libp2pSwitch
     /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
     internal async Task ProbeAsync(Multiaddr address, PeerId expected, CancellationToken cancellationToken)
     {
-        var transport = TransportFor(address) ?? throw new IOException($"Cannot dial '{address}': unsupported transport.");
+        var transport = FindDialTransport(address) ?? throw new IOException($"Cannot dial '{address}': unsupported transport.");
         var raw = await transport.DialAsync(address.WithPeer(expected), cancellationToken).ConfigureAwait(false);
         var upgraded = await _upgrader.UpgradeAsync(raw, inbound: false, expected, cancellationToken).ConfigureAwait(false);
         await upgraded.Transport.DisposeAsync().ConfigureAwait(false);
@@ -19,5 +19,5 @@ public sealed partial class Libp2pSwitch
     /// <summary>
     /// Announces the addresses confirmed by dial-back, in addition to the configured announce addresses. Replaces the previously confirmed addresses.
     /// </summary>
-    internal void AnnounceReached(IEnumerable<Multiaddr> addresses) => Announce(_options.AnnounceAddresses.Concat(addresses));
+    internal void AnnounceConfirmedAddresses(IEnumerable<Multiaddr> addresses) => Announce(_options.AnnounceAddresses.Concat(addresses));
 }

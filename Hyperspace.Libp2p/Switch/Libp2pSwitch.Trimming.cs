@@ -23,7 +23,7 @@ public sealed partial class Libp2pSwitch
         var candidates = connections
             .Select(c =>
             {
-                var (value, needed) = _tags.Of(c.RemotePeer);
+                var (value, needed) = _tags.Get(c.RemotePeer);
                 return new TrimCandidate<PeerConnection>(
                     c,
                     value,
@@ -31,11 +31,11 @@ public sealed partial class Libp2pSwitch
                     c.Limited,
                     c.StreamCount,
                     _options.TimeProvider.GetElapsedTime(c.StartedAt),
-                    _options.TimeProvider.GetElapsedTime(c.UsedAt)
+                    _options.TimeProvider.GetElapsedTime(c.LastUsedAt)
                 );
             })
             .ToArray();
-        foreach (var connection in ConnectionTrimmer.Choose(candidates, _options.HighWater, _options.LowWater, _options.ConnectionGrace))
+        foreach (var connection in ConnectionTrimmer.SelectConnectionsToClose(candidates, _options.HighWater, _options.LowWater, _options.ConnectionGracePeriod))
         {
             _tasks.Run(() => connection.CloseAsync());
         }

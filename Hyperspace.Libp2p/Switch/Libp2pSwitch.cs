@@ -26,10 +26,10 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     private readonly ProtocolHandlers _handlers;
     private readonly ConnectionUpgrader _upgrader;
     private readonly Dialer _dialer;
-    private readonly InboundGate _inbound;
+    private readonly InboundConnectionLimiter _inboundLimiter;
     private readonly IdentifyService _identify;
     private readonly BackgroundTasks _tasks;
-    private readonly PeerNews _news;
+    private readonly PeerConnectionLogger _peerLog;
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationToken _stopped;
     private readonly Lock _gate = new();
@@ -46,18 +46,18 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         LocalPeer = options.KeyPair.PeerId;
         _connections = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerPeer, options.MaxConnectionsPerIp);
         _store = new PeerStore(options.MaxKnownPeers, options.MaxAddressesPerPeer, options.AddressTtl, options.TimeProvider, _connections.Contains);
-        _news = new PeerNews(_logger, options.TimeProvider);
+        _peerLog = new PeerConnectionLogger(_logger, options.TimeProvider);
         _observers = new SwitchObservers(
-            _connections.EpochOf,
+            _connections.GetEpoch,
             _store.Find,
-            (record, peers) => _news.Came(record, RemoteAddressOf(record.Peer), !HasDialed(record.Peer), peers),
-            _news.Went,
+            (record, peers) => _peerLog.OnConnected(record, GetRemoteAddress(record.Peer), !HasDialed(record.Peer), peers),
+            _peerLog.OnDisconnected,
             _logger
         );
         _handlers = new ProtocolHandlers(options.NegotiationTimeout, options.TimeProvider, _logger);
         _upgrader = new ConnectionUpgrader(options);
-        _dialer = new Dialer(options, TransportFor, _upgrader, _stopped);
-        _inbound = new InboundGate(
+        _dialer = new Dialer(options, FindDialTransport, _upgrader, _stopped);
+        _inboundLimiter = new InboundConnectionLimiter(
             new InboundLimits(options.InboundUpgradesPerSecond, options.MaxInboundUpgrades),
             new InboundLimits(options.InboundUpgradesPerSecondPerIp, options.MaxInboundUpgradesPerIp),
             options.TimeProvider
@@ -69,13 +69,13 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             options.TimeProvider,
             () => ListenAddresses,
             () => _handlers.Names,
-            Learn,
+            OnIdentifyReceived,
             _logger
         );
         _announced = [.. options.AnnounceAddresses];
         _trimming = options.TimeProvider.CreateTimer(_ => Trim(), null, options.TrimInterval, options.TrimInterval);
-        Handle(IdentifyService.Protocol, _identify.ServeAsync, SwitchLimits.IdentifyStreams, runOnLimited: true);
-        Handle(IdentifyService.PushProtocol, _identify.ServePushAsync, SwitchLimits.IdentifyStreams, runOnLimited: true);
+        Handle(IdentifyService.Protocol, _identify.ServeAsync, SwitchLimits.MaxIdentifyStreams, runOnLimited: true);
+        Handle(IdentifyService.PushProtocol, _identify.ServePushAsync, SwitchLimits.MaxIdentifyStreams, runOnLimited: true);
     }
 
     /// <inheritdoc/>
@@ -134,13 +134,13 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 
         for (var retry = false; ; )
         {
-            var connection = _connections.Pick(peer, runOnLimited) ?? await ReachAsync(peer, cancellationToken).ConfigureAwait(false);
+            var connection = _connections.SelectBest(peer, runOnLimited) ?? await DialPeerAsync(peer, cancellationToken).ConfigureAwait(false);
             if (connection.Limited && !runOnLimited)
             {
                 throw new IOException($"Peer {peer} is reachable only over a limited relay connection, which {protocols[0]} does not support.");
             }
 
-            connection.UsedAt = _options.TimeProvider.GetTimestamp();
+            connection.LastUsedAt = _options.TimeProvider.GetTimestamp();
             try
             {
                 if (await OpenAsync(connection, protocols, runOnLimited, cancellationToken).ConfigureAwait(false) is { } stream)
@@ -157,7 +157,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public Task DisconnectAsync(PeerId peer) => Task.WhenAll(_connections.Of(peer).Select(c => c.CloseAsync()));
+    public Task DisconnectAsync(PeerId peer) => Task.WhenAll(_connections.GetConnections(peer).Select(c => c.CloseAsync()));
 
     /// <inheritdoc/>
     public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses)
@@ -169,21 +169,21 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public bool HasDialed(PeerId peer) => ConnectionsOf(peer).Any(c => !c.Inbound);
+    public bool HasDialed(PeerId peer) => GetConnections(peer).Any(c => !c.Inbound);
 
     /// <inheritdoc/>
-    public IReadOnlyList<IPAddress> RemoteIpsOf(PeerId peer) =>
+    public IReadOnlyList<IPAddress> GetRemoteIps(PeerId peer) =>
         [
-            .. ConnectionsOf(peer)
+            .. GetConnections(peer)
                 .Where(c => !c.RemoteAddress.IsRelayed)
-                .Select(c => c.RemoteAddress.ValueOf("ip4") ?? c.RemoteAddress.ValueOf("ip6"))
+                .Select(c => c.RemoteAddress.GetValue("ip4") ?? c.RemoteAddress.GetValue("ip6"))
                 .OfType<string>()
                 .Select(IPAddress.Parse)
                 .Distinct(),
         ];
 
     /// <inheritdoc/>
-    public Multiaddr? RemoteAddressOf(PeerId peer) => _connections.Pick(peer, orLimited: true)?.RemoteAddress;
+    public Multiaddr? GetRemoteAddress(PeerId peer) => _connections.SelectBest(peer, allowLimited: true)?.RemoteAddress;
 
     /// <inheritdoc/>
     public PeerRecord? Find(PeerId peer) => _store.Find(peer);
@@ -192,7 +192,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     /// Returns up to <paramref name="max"/> peers with known addresses, most recently seen first. Persist the result and pass it to <see cref="AddAddresses"/>
     /// after a restart.
     /// </summary>
-    public IReadOnlyList<PeerRecord> KnownPeers(int max) => _store.Snapshot(max);
+    public IReadOnlyList<PeerRecord> GetKnownPeers(int max) => _store.Snapshot(max);
 
     /// <inheritdoc/>
     public IDisposable Observe(ISwitchObserver observer) => _observers.Add(observer);
@@ -229,7 +229,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     /// Adds a transport with lower priority than the existing transports. The relay transport is added this way because it opens streams on the switch. Call
     /// this before listening or dialing with the transport.
     /// </summary>
-    internal void Use(ITransport transport)
+    internal void AddTransport(ITransport transport)
     {
         lock (_gate)
         {
@@ -238,26 +238,26 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     }
 
     /// <summary>Returns the open connections to a peer.</summary>
-    internal IReadOnlyList<PeerConnection> ConnectionsOf(PeerId peer) => _connections.Of(peer);
+    internal IReadOnlyList<PeerConnection> GetConnections(PeerId peer) => _connections.GetConnections(peer);
 
     /// <summary>Returns the best connection to a peer that is not relayed, or null if there is none.</summary>
-    internal PeerConnection? DirectConnectionTo(PeerId peer) => _connections.Pick(peer, c => !c.RemoteAddress.IsRelayed);
+    internal PeerConnection? FindDirectConnection(PeerId peer) => _connections.SelectBest(peer, c => !c.RemoteAddress.IsRelayed);
 
     /// <summary>Adds an upgraded connection to the connection table and starts it.</summary>
-    private PeerConnection Install(Upgraded upgraded)
+    private PeerConnection AddConnection(UpgradedConnection upgraded)
     {
-        var connection = new PeerConnection(upgraded, MuxerOptions, _options, _logger, Serve, c => Doubt(c.RemotePeer));
-        if (_disposed != 0 || !_connections.TryAdd(connection, IsExempt(upgraded.RemoteAddress) ? null : IpGroup.Of(upgraded.RemoteAddress)))
+        var connection = new PeerConnection(upgraded, MuxerOptions, _options, _logger, OnInboundStream, c => StartLivenessCheck(c.RemotePeer));
+        if (_disposed != 0 || !_connections.TryAdd(connection, IsExempt(upgraded.RemoteAddress) ? null : IpGroup.From(upgraded.RemoteAddress)))
         {
             Dialer.Discard(upgraded);
             throw new IOException($"The connection with {upgraded.RemotePeer} was rejected because a connection limit was reached or the switch is shutting down.");
         }
 
-        _dialer.Backoff.Succeeded(upgraded.RemotePeer);
-        if (_connections.Of(connection.RemotePeer).Count > 1)
+        _dialer.Backoff.RecordSuccess(upgraded.RemotePeer);
+        if (_connections.GetConnections(connection.RemotePeer).Count > 1)
         {
             // The peer may have changed networks and silently lost its other connections.
-            Doubt(connection.RemotePeer);
+            StartLivenessCheck(connection.RemotePeer);
         }
 
         _tasks.Run(() => RunAsync(connection));
@@ -275,12 +275,12 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     {
         await connection.RunAsync().ConfigureAwait(false);
         _connections.Remove(connection);
-        _observers.Refresh(connection.RemotePeer, connection.EndedBy);
+        _observers.Refresh(connection.RemotePeer, connection.CloseReason);
     }
 
-    private void Serve(PeerStream stream)
+    private void OnInboundStream(PeerStream stream)
     {
-        stream.Connection.UsedAt = _options.TimeProvider.GetTimestamp();
+        stream.Connection.LastUsedAt = _options.TimeProvider.GetTimestamp();
         _tasks.Run(() => _handlers.ServeAsync(stream));
     }
 }

@@ -7,7 +7,7 @@ namespace Hyperspace.Libp2p.Switch;
 internal sealed partial class PeerConnection : IYamuxHost
 {
     private readonly List<PeerStream> _touched = [];
-    private bool _deaf;
+    private bool _controlBufferOverflowed;
 
     /// <summary>Reads until the connection ends and returns the reason.</summary>
     private async Task<IOException> ReadAsync()
@@ -16,12 +16,12 @@ internal sealed partial class PeerConnection : IYamuxHost
         {
             while (_upgraded.Channel.TryReadFrame(out var plaintext))
             {
-                Libp2pTelemetry.Received(plaintext.Length);
+                Libp2pTelemetry.RecordBytesReceived(plaintext.Length);
                 lock (_gate)
                 {
                     _session.Receive(plaintext, Now);
                     PublishTouched();
-                    if (_deaf)
+                    if (_controlBufferOverflowed)
                     {
                         throw new YamuxException("The remote peer sends frames that require a response but does not read the responses.");
                     }
@@ -31,7 +31,7 @@ internal sealed partial class PeerConnection : IYamuxHost
             bool flush;
             lock (_gate)
             {
-                Heard();
+                OnDataReceived();
                 flush = BeginFlush();
             }
 
@@ -57,10 +57,10 @@ internal sealed partial class PeerConnection : IYamuxHost
 
     void IYamuxHost.Send(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
     {
-        if (payload.IsEmpty && _pending.Length > OutputLimit + ControlReserve)
+        if (payload.IsEmpty && _pending.Length > MaxPendingBytes + ControlReserveBytes)
         {
             // Do not throw here, because this method also sends FIN and GoAway. The read loop ends the connection instead.
-            _deaf = true;
+            _controlBufferOverflowed = true;
             return;
         }
 
@@ -68,7 +68,7 @@ internal sealed partial class PeerConnection : IYamuxHost
         _pending.Append(payload);
     }
 
-    void IYamuxHost.StreamOpened(YamuxStream stream) => _serve(new PeerStream(this, stream));
+    void IYamuxHost.StreamOpened(YamuxStream stream) => _onInboundStream(new PeerStream(this, stream));
 
     void IYamuxHost.StreamAcknowledged(YamuxStream stream) => _backlog.Release();
 

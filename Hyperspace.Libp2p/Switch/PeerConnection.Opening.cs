@@ -3,13 +3,13 @@ using Hyperspace.Libp2p.Multistream;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <content>
-/// Opens streams. The first stream of a protocol waits for negotiation. Later streams of <see cref="SwitchOptions.PromptProtocols"/> are usable
+/// Opens streams. The first stream of a protocol waits for negotiation. Later streams of <see cref="SwitchOptions.OptimisticProtocols"/> are usable
 /// immediately, and the negotiation response is read before their data.
 /// </content>
 internal sealed partial class PeerConnection
 {
     // The protocols eligible for optimistic negotiation that the remote peer has already accepted on this connection.
-    private readonly HashSet<string> _agreed = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _negotiatedProtocols = new(StringComparer.Ordinal);
 
     /// <summary>Opens a stream and negotiates the first of <paramref name="protocols"/> that the remote peer supports.</summary>
     /// <exception cref="IOException">The connection is closed, or the remote peer supports none of the protocols.</exception>
@@ -27,12 +27,12 @@ internal sealed partial class PeerConnection
             // The backlog slot is not released on failure, because this connection cannot open any more streams.
             ThrowIfClosed();
             stream = new PeerStream(this, _session.Open(Now));
-            Said();
-            if (protocols is [var only] && _agreed.Contains(only) && WasHeardLately())
+            OnDataSent();
+            if (protocols is [var only] && _negotiatedProtocols.Contains(only) && HasReceivedRecently())
             {
                 // The proposal is sent together with the first write.
                 _session.Write(stream.State, proposal.Start().Span);
-                stream.Proposed(only, proposal);
+                stream.SetPendingProposal(only, proposal);
                 return stream;
             }
         }
@@ -40,11 +40,11 @@ internal sealed partial class PeerConnection
         try
         {
             stream.Protocol = await stream.NegotiateAsync(proposal, _options.NegotiationTimeout, _time, cancellationToken).ConfigureAwait(false);
-            if (_options.PromptProtocols.Contains(stream.Protocol))
+            if (_options.OptimisticProtocols.Contains(stream.Protocol))
             {
                 lock (_gate)
                 {
-                    _agreed.Add(stream.Protocol);
+                    _negotiatedProtocols.Add(stream.Protocol);
                 }
             }
 
@@ -60,10 +60,10 @@ internal sealed partial class PeerConnection
 
     /// <summary>Reads the remote peer's response to the protocol that was proposed optimistically when the stream was opened.</summary>
     /// <exception cref="IOException">The remote peer no longer supports the protocol, or the connection is closed.</exception>
-    public async Task AgreeAsync(PeerStream stream, IByteChannel channel, MultistreamDialer proposal, CancellationToken cancellationToken)
+    public async Task CompleteNegotiationAsync(PeerStream stream, IByteChannel channel, MultistreamDialer proposal, CancellationToken cancellationToken)
     {
         // Flush the proposal, in case the caller reads before writing.
-        Enter(stream, static (_, _) => { });
+        ExecuteAndFlush(stream, static (_, _) => { });
         try
         {
             await channel.NegotiateAsync(proposal, _options.NegotiationTimeout, _time, cancellationToken, isStarted: true).ConfigureAwait(false);
@@ -72,7 +72,7 @@ internal sealed partial class PeerConnection
         {
             lock (_gate)
             {
-                _agreed.Remove(stream.Protocol);
+                _negotiatedProtocols.Remove(stream.Protocol);
             }
 
             stream.Reset();
@@ -81,5 +81,5 @@ internal sealed partial class PeerConnection
     }
 
     // A silently dropped connection is usually detected when a stream fails to open. No request was sent at that point, so the call can use another connection.
-    private bool WasHeardLately() => _question is null && _time.GetElapsedTime(_heardAt) < TimeSpan.FromSeconds(1);
+    private bool HasReceivedRecently() => _pendingProbe is null && _time.GetElapsedTime(_lastReceivedAt) < TimeSpan.FromSeconds(1);
 }

@@ -6,19 +6,19 @@ namespace Hyperspace.Libp2p.Switch;
 internal sealed partial class PeerConnection
 {
     /// <summary>The maximum number of frame bytes buffered for the socket. Beyond this limit, writers wait.</summary>
-    private const int OutputLimit = 256 * 1024;
+    private const int MaxPendingBytes = 256 * 1024;
 
     /// <summary>
     /// The extra buffer space for control frames (pings, window updates, resets), in bytes. If it fills, the remote peer is not reading and the connection is
     /// closed.
     /// </summary>
-    private const int ControlReserve = 1024 * 1024;
+    private const int ControlReserveBytes = 1024 * 1024;
 
     /// <summary>The number of waiting writers woken when a flush frees buffer space. Each writer then wakes the next.</summary>
     private const int WritersPerFlush = 4;
 
     /// <summary>The maximum time between flushes for them to count as a burst.</summary>
-    private static readonly TimeSpan Burst = TimeSpan.FromMicroseconds(15);
+    private static readonly TimeSpan BurstThreshold = TimeSpan.FromMicroseconds(15);
 
     private readonly Queue<TaskCompletionSource> _waitingWriters = new();
     private NoiseFrameWriter _pending = new();
@@ -40,20 +40,20 @@ internal sealed partial class PeerConnection
             {
                 if (!stream.IsWritable)
                 {
-                    LetWriterIn();
-                    throw stream.Broken();
+                    WakeNextWriter();
+                    throw stream.CreateClosedException();
                 }
 
-                while (data.Length > 0 && _pending.Length < OutputLimit)
+                while (data.Length > 0 && _pending.Length < MaxPendingBytes)
                 {
                     var written = _session.Write(stream.State, data.Span);
                     if (written == 0)
                     {
-                        wait = stream.WindowOpened();
+                        wait = stream.WaitForWindowAsync();
                         break;
                     }
 
-                    Said();
+                    OnDataSent();
                     data = data[written..];
                 }
 
@@ -70,7 +70,7 @@ internal sealed partial class PeerConnection
                         _session.CloseWrite(stream.State);
                     }
 
-                    LetWriterIn();
+                    WakeNextWriter();
                 }
 
                 flush = BeginFlush();
@@ -116,7 +116,7 @@ internal sealed partial class PeerConnection
             return;
         }
 
-        if (_time.GetElapsedTime(Volatile.Read(ref _flushedAt)) < Burst)
+        if (_time.GetElapsedTime(Volatile.Read(ref _flushedAt)) < BurstThreshold)
         {
             ThreadPool.UnsafeQueueUserWorkItem(static connection => _ = connection.FlushAsync(), this, preferLocal: false);
         }
@@ -144,11 +144,11 @@ internal sealed partial class PeerConnection
                     (batch, _pending, _spare) = (_pending, _spare, _pending);
                     for (var i = 0; i < WritersPerFlush; i++)
                     {
-                        LetWriterIn();
+                        WakeNextWriter();
                     }
                 }
 
-                Libp2pTelemetry.Sent(batch.Length);
+                Libp2pTelemetry.RecordBytesSent(batch.Length);
                 await _upgraded.Channel.SendAsync(batch, ClosedToken).ConfigureAwait(false);
                 batch.Clear();
             }
@@ -171,7 +171,7 @@ internal sealed partial class PeerConnection
         _drained = null;
     }
 
-    private Task DrainedAsync()
+    private Task WaitForDrainAsync()
     {
         lock (_gate)
         {
@@ -179,9 +179,9 @@ internal sealed partial class PeerConnection
         }
     }
 
-    private void LetWriterIn()
+    private void WakeNextWriter()
     {
-        if (_pending.Length < OutputLimit && _waitingWriters.TryDequeue(out var next))
+        if (_pending.Length < MaxPendingBytes && _waitingWriters.TryDequeue(out var next))
         {
             next.TrySetResult();
         }
@@ -194,7 +194,7 @@ internal sealed partial class PeerConnection
         {
             lock (_gate)
             {
-                LetWriterIn();
+                WakeNextWriter();
             }
         }
     }

@@ -14,7 +14,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// <param name="Inbound">Whether the remote peer dialed the connection.</param>
 /// <param name="EarlyMuxer">Whether the muxer was negotiated in the Noise handshake.</param>
 /// <param name="Limited">Whether a relay limits the connection's data and duration.</param>
-internal sealed record Upgraded(
+internal sealed record UpgradedConnection(
     Stream Transport,
     SecureChannel Channel,
     PeerId RemotePeer,
@@ -31,15 +31,15 @@ internal sealed record Upgraded(
 internal sealed partial class PeerConnection
 {
     private static readonly TimeSpan TickPeriod = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan FarewellTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan GoAwayTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly Upgraded _upgraded;
+    private readonly UpgradedConnection _upgraded;
     private readonly YamuxSession _session;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly Action<PeerStream> _serve;
-    private readonly Action<PeerConnection> _doubt;
+    private readonly Action<PeerStream> _onInboundStream;
+    private readonly Action<PeerConnection> _onUnresponsive;
     private readonly CancellationTokenSource _closed = new();
     private readonly SemaphoreSlim _backlog;
     private readonly SwitchOptions _options;
@@ -51,19 +51,19 @@ internal sealed partial class PeerConnection
     /// <param name="muxer">The Yamux options.</param>
     /// <param name="options">The switch options.</param>
     /// <param name="logger">The logger for the reason that the connection closed.</param>
-    /// <param name="serve">Called for each inbound stream. Runs under the lock and must not block.</param>
-    /// <param name="doubt">Called when the remote peer has been unresponsive for too long.</param>
-    public PeerConnection(Upgraded upgraded, YamuxOptions muxer, SwitchOptions options, ILogger logger, Action<PeerStream> serve, Action<PeerConnection> doubt)
+    /// <param name="onInboundStream">Called for each inbound stream. Runs under the lock and must not block.</param>
+    /// <param name="onUnresponsive">Called when the remote peer has been unresponsive for too long.</param>
+    public PeerConnection(UpgradedConnection upgraded, YamuxOptions muxer, SwitchOptions options, ILogger logger, Action<PeerStream> onInboundStream, Action<PeerConnection> onUnresponsive)
     {
         _upgraded = upgraded;
         _session = new YamuxSession(!upgraded.Inbound, muxer, this);
         _options = options;
         _time = options.TimeProvider;
         _logger = logger;
-        _serve = serve;
-        _doubt = doubt;
+        _onInboundStream = onInboundStream;
+        _onUnresponsive = onUnresponsive;
         _backlog = new SemaphoreSlim(muxer.AckBacklog);
-        _startedAt = UsedAt = _heardAt = _time.GetTimestamp();
+        _startedAt = LastUsedAt = _lastReceivedAt = _time.GetTimestamp();
         ClosedToken = _closed.Token;
     }
 
@@ -85,13 +85,13 @@ internal sealed partial class PeerConnection
     public long StartedAt => _startedAt;
 
     /// <summary>The timestamp at which a stream was last opened on the connection. Set by the switch.</summary>
-    public long UsedAt { get; set; }
+    public long LastUsedAt { get; set; }
 
     /// <summary>A token that is canceled when the connection closes.</summary>
     public CancellationToken ClosedToken { get; }
 
     /// <summary>The reason that the connection closed, or an empty string while it is open.</summary>
-    public string EndedBy => _fault?.Message ?? "";
+    public string CloseReason => _fault?.Message ?? "";
 
     /// <summary>Whether new streams can be opened.</summary>
     public bool IsUsable => _fault is null && !_session.GoingAway;
@@ -146,7 +146,7 @@ internal sealed partial class PeerConnection
         }
 
         Abort(reason);
-        await DrainedAsync().ConfigureAwait(false);
+        await WaitForDrainAsync().ConfigureAwait(false);
         await _ticks.DisposeAsync().ConfigureAwait(false);
         _upgraded.Channel.Dispose();
         _pending.Dispose();
@@ -171,7 +171,7 @@ internal sealed partial class PeerConnection
         StartFlush(flush);
         try
         {
-            await DrainedAsync().WaitAsync(FarewellTimeout, _time, CancellationToken.None).ConfigureAwait(false);
+            await WaitForDrainAsync().WaitAsync(GoAwayTimeout, _time, CancellationToken.None).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -183,14 +183,14 @@ internal sealed partial class PeerConnection
 
     // Operations called by streams. Each updates the session under the lock and flushes the resulting frames.
 
-    public void CloseWrite(PeerStream stream) => Enter(stream, static (connection, s) =>
+    public void CloseWrite(PeerStream stream) => ExecuteAndFlush(stream, static (connection, s) =>
         {
-            s.ThrowIfBroken();
+            s.ThrowIfFaulted();
             connection._session.CloseWrite(s.State);
             s.OpenWindow();
         });
 
-    public void Reset(PeerStream stream) => Enter(stream, static (connection, s) =>
+    public void Reset(PeerStream stream) => ExecuteAndFlush(stream, static (connection, s) =>
         {
             if (connection._fault is null)
             {
@@ -201,11 +201,11 @@ internal sealed partial class PeerConnection
         });
 
     /// <summary>Releases a disposed stream. Sends FIN if it was not sent yet, and discards any data that still arrives.</summary>
-    public void Release(PeerStream stream) => Enter(stream, static (connection, s) =>
+    public void Release(PeerStream stream) => ExecuteAndFlush(stream, static (connection, s) =>
         {
             if (connection._fault is null)
             {
-                if (!s.State.Gone)
+                if (!s.State.IsRemoved)
                 {
                     connection._session.CloseWrite(s.State);
                 }
@@ -233,7 +233,7 @@ internal sealed partial class PeerConnection
         StartFlush(flush);
     }
 
-    private void Enter(PeerStream stream, Action<PeerConnection, PeerStream> action)
+    private void ExecuteAndFlush(PeerStream stream, Action<PeerConnection, PeerStream> action)
     {
         bool flush;
         lock (_gate)
@@ -247,7 +247,7 @@ internal sealed partial class PeerConnection
 
     private void Tick()
     {
-        var (flush, doubt) = (false, false);
+        var (flush, isUnresponsive) = (false, false);
         IOException? end = null;
         lock (_gate)
         {
@@ -259,7 +259,7 @@ internal sealed partial class PeerConnection
             try
             {
                 _session.Tick(Now);
-                doubt = IsTooSilent();
+                isUnresponsive = IsResponseOverdue();
                 flush = BeginFlush();
                 if (_session is { GoingAway: true, StreamCount: 0 })
                 {
@@ -277,9 +277,9 @@ internal sealed partial class PeerConnection
         {
             Abort(end);
         }
-        else if (doubt)
+        else if (isUnresponsive)
         {
-            _doubt(this);
+            _onUnresponsive(this);
         }
     }
 
@@ -293,8 +293,8 @@ internal sealed partial class PeerConnection
             }
 
             _fault = reason;
-            _question?.TrySetResult();
-            _question = null;
+            _pendingProbe?.TrySetResult();
+            _pendingProbe = null;
             foreach (var stream in _session.Streams)
             {
                 ((PeerStream)stream.Host!).Fault(reason);
@@ -315,10 +315,10 @@ internal sealed partial class PeerConnection
 
     private async Task WaitForBacklogAsync(CancellationToken cancellationToken)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, ClosedToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, ClosedToken);
         try
         {
-            await _backlog.WaitAsync(either.Token).ConfigureAwait(false);
+            await _backlog.WaitAsync(linked.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

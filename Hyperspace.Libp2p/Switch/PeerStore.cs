@@ -7,7 +7,7 @@ namespace Hyperspace.Libp2p.Switch;
 internal enum AddressSource
 {
     /// <summary>A third party reported the address.</summary>
-    Heard,
+    ThirdParty,
 
     /// <summary>The peer reported the address over a secured connection, without a signed peer record.</summary>
     Unsigned,
@@ -45,7 +45,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
     {
         lock (_gate)
         {
-            return _index.TryGetValue(peer, out var node) ? View(node.Value) : null;
+            return _index.TryGetValue(peer, out var node) ? ToRecord(node.Value) : null;
         }
     }
 
@@ -54,7 +54,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
     {
         lock (_gate)
         {
-            return [.. _byUse.Select(View).Where(r => r.Addresses.Count > 0).Take(max)];
+            return [.. _byUse.Select(ToRecord).Where(r => r.Addresses.Count > 0).Take(max)];
         }
     }
 
@@ -64,7 +64,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         lock (_gate)
         {
             var entry = Touch(peer);
-            See(entry, addresses, AddressSource.Heard);
+            MergeAddresses(entry, addresses, AddressSource.ThirdParty);
         }
     }
 
@@ -73,17 +73,17 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
     {
         lock (_gate)
         {
-            See(Touch(peer), [address], AddressSource.Confirmed);
+            MergeAddresses(Touch(peer), [address], AddressSource.Confirmed);
         }
     }
 
     /// <summary>Updates a peer's entry from its Identify message.</summary>
-    public (PeerRecord Record, bool Changed) Learn(PeerId peer, IdentifyMessage message)
+    public (PeerRecord Record, bool Changed) ApplyIdentify(PeerId peer, IdentifyMessage message)
     {
         lock (_gate)
         {
             var entry = Touch(peer);
-            var before = View(entry);
+            var before = ToRecord(entry);
             entry.Protocols = message.Protocols;
             entry.AgentVersion = message.AgentVersion ?? entry.AgentVersion;
             if (message.RecordSequence is { } sequence ? sequence >= entry.Sequence : entry.Sequence == 0)
@@ -91,20 +91,20 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
                 entry.Sequence = message.RecordSequence ?? 0;
                 entry.SignedRecord = message.SealedRecord;
                 entry.Addresses.RemoveAll(a => a.Source is AddressSource.Unsigned or AddressSource.Certified);
-                See(entry, message.ListenAddresses, message.RecordSequence is null ? AddressSource.Unsigned : AddressSource.Certified);
+                MergeAddresses(entry, message.ListenAddresses, message.RecordSequence is null ? AddressSource.Unsigned : AddressSource.Certified);
             }
 
-            var after = View(entry);
+            var after = ToRecord(entry);
             return (after, !before.Protocols.SequenceEqual(after.Protocols) || !before.Addresses.ToHashSet().SetEquals(after.Addresses));
         }
     }
 
     /// <summary>Returns a peer's entry, adding it if necessary.</summary>
-    public PeerRecord Remember(PeerId peer)
+    public PeerRecord GetOrAdd(PeerId peer)
     {
         lock (_gate)
         {
-            return View(Touch(peer));
+            return ToRecord(Touch(peer));
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         {
             node = new LinkedListNode<Entry>(new Entry(peer));
             _index.Add(peer, node);
-            Forget();
+            EvictExcessPeers();
         }
 
         _byUse.AddFirst(node);
@@ -126,7 +126,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         return node.Value;
     }
 
-    private void See(Entry entry, IEnumerable<Multiaddr> addresses, AddressSource source)
+    private void MergeAddresses(Entry entry, IEnumerable<Multiaddr> addresses, AddressSource source)
     {
         var known = entry.Addresses.ToDictionary(a => a.Address);
         var expires = time.GetUtcNow() + addressTtl;
@@ -134,8 +134,8 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
             .Select(a => a.WithoutPeer())
             .Distinct()
             .Take(maxAddresses)
-            .Select(a => new Known(a, known.Remove(a, out var old) && old.Source > source ? old.Source : source, expires));
-        List<Known> next = [.. seen];
+            .Select(a => new KnownAddress(a, known.Remove(a, out var old) && old.Source > source ? old.Source : source, expires));
+        List<KnownAddress> next = [.. seen];
         next.AddRange(entry.Addresses.Where(a => known.ContainsKey(a.Address)));
         while (next.Count > maxAddresses)
         {
@@ -146,7 +146,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         entry.Addresses = next;
     }
 
-    private PeerRecord View(Entry entry)
+    private PeerRecord ToRecord(Entry entry)
     {
         Expire(entry);
         return new PeerRecord(entry.Peer, [.. entry.Addresses.Select(a => a.Address)], entry.Protocols, entry.AgentVersion)
@@ -168,7 +168,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         }
     }
 
-    private void Forget()
+    private void EvictExcessPeers()
     {
         for (var node = _byUse.Last; node is not null && _index.Count > maxPeers; )
         {
@@ -183,14 +183,14 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         }
     }
 
-    private sealed record Known(Multiaddr Address, AddressSource Source, DateTimeOffset ExpiresAt);
+    private sealed record KnownAddress(Multiaddr Address, AddressSource Source, DateTimeOffset ExpiresAt);
 
     private sealed class Entry(PeerId peer)
     {
         public PeerId Peer { get; } = peer;
 
         /// <summary>The peer's addresses, most recently seen first.</summary>
-        public List<Known> Addresses { get; set; } = [];
+        public List<KnownAddress> Addresses { get; set; } = [];
 
         public IReadOnlyList<string> Protocols { get; set; } = [];
 

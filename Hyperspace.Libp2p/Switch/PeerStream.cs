@@ -46,14 +46,14 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     public YamuxStream State { get; }
 
     /// <summary>Records an optimistic protocol proposal, whose response is read before any data.</summary>
-    public void Proposed(string protocol, MultistreamDialer proposal) => (Protocol, _proposal) = (protocol, proposal);
+    public void SetPendingProposal(string protocol, MultistreamDialer proposal) => (Protocol, _proposal) = (protocol, proposal);
 
     public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         _proposal is { } proposal ? ReadFirstAsync(proposal, buffer, cancellationToken) : ReadNextAsync(buffer, cancellationToken);
 
     private async ValueTask<int> ReadFirstAsync(MultistreamDialer proposal, Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        await _connection.AgreeAsync(this, new Unread(this), proposal, cancellationToken).ConfigureAwait(false);
+        await _connection.CompleteNegotiationAsync(this, new NegotiationChannel(this), proposal, cancellationToken).ConfigureAwait(false);
         _proposal = null;
         return await ReadNextAsync(buffer, cancellationToken).ConfigureAwait(false);
     }
@@ -78,7 +78,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
             if (available.IsEmpty)
             {
                 _pipe.Reader.AdvanceTo(available.End);
-                return _fault is null ? 0 : throw Broken();
+                return _fault is null ? 0 : throw CreateClosedException();
             }
 
             var taken = available.Length > buffer.Length ? available.Slice(0, buffer.Length) : available;
@@ -130,7 +130,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     }
 
     /// <summary>Creates the exception for a stream that can no longer be used.</summary>
-    public IOException Broken() => new(_fault?.Message ?? "The stream is closed.", _fault);
+    public IOException CreateClosedException() => new(_fault?.Message ?? "The stream is closed.", _fault);
 
     // The members below are called under the connection's lock.
 
@@ -171,21 +171,21 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     }
 
     /// <summary>Waits until the send window opens or the stream fails.</summary>
-    public Task WindowOpened() => (_windowOpened ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+    public Task WaitForWindowAsync() => (_windowOpened ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
     /// <summary>Whether the stream has neither failed nor been closed for writing.</summary>
     public bool IsWritable => _fault is null && !State.WriteClosed;
 
-    public void ThrowIfBroken()
+    public void ThrowIfFaulted()
     {
         if (_fault is not null)
         {
-            throw Broken();
+            throw CreateClosedException();
         }
     }
 
     /// <summary>A view of the stream from its first byte, used to read the response to the protocol proposal.</summary>
-    private sealed class Unread(PeerStream stream) : IByteChannel
+    private sealed class NegotiationChannel(PeerStream stream) : IByteChannel
     {
         public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => stream.ReadNextAsync(buffer, cancellationToken);
 

@@ -24,11 +24,11 @@ internal sealed class PeerTags
     }
 
     /// <summary>Adds or removes a protection tag.</summary>
-    public void Protect(PeerId peer, string tag, bool needed)
+    public void Protect(PeerId peer, string tag, bool isProtected)
     {
         lock (_gate)
         {
-            if (needed)
+            if (isProtected)
             {
                 (_protected.TryGetValue(peer, out var tags) ? tags : _protected[peer] = new(StringComparer.Ordinal)).Add(tag);
             }
@@ -40,7 +40,7 @@ internal sealed class PeerTags
     }
 
     /// <summary>Returns the sum of a peer's tag values and whether the peer is protected.</summary>
-    public (int Value, bool Protected) Of(PeerId peer)
+    public (int Value, bool Protected) Get(PeerId peer)
     {
         lock (_gate)
         {

@@ -55,7 +55,7 @@ internal sealed class ProtocolHandlers(TimeSpan negotiationTimeout, TimeProvider
             }
             finally
             {
-                Leave(key);
+                ReleaseStream(key);
             }
         }
         catch (Exception e)
@@ -77,7 +77,7 @@ internal sealed class ProtocolHandlers(TimeSpan negotiationTimeout, TimeProvider
 
     private bool IsServed(string protocol, bool limited) => _handlers.TryGetValue(protocol, out var registration) && (registration.RunOnLimited || !limited);
 
-    private void Leave((PeerId Peer, string Protocol) key)
+    private void ReleaseStream((PeerId Peer, string Protocol) key)
     {
         while (_open.TryGetValue(key, out var count))
         {

@@ -21,7 +21,7 @@ internal static class StaggeredRace
         CancellationToken cancellationToken
     )
     {
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var raceCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var running = new List<Task<T>>();
         var failures = new List<string>();
         var next = 0;
@@ -31,7 +31,7 @@ internal static class StaggeredRace
             {
                 if (next < attempts.Count)
                 {
-                    running.Add(attempts[next++](over.Token));
+                    running.Add(attempts[next++](raceCancellation.Token));
                 }
                 else if (running.Count == 0)
                 {
@@ -43,10 +43,10 @@ internal static class StaggeredRace
                     var first = Task.WhenAny(running);
                     if (next < attempts.Count)
                     {
-                        using var alone = new CancellationTokenSource();
-                        var later = Task.Delay(stagger, time, alone.Token);
-                        var due = await Task.WhenAny(first, later).ConfigureAwait(false) == later;
-                        await alone.CancelAsync().ConfigureAwait(false);
+                        using var staggerCancellation = new CancellationTokenSource();
+                        var staggerDelay = Task.Delay(stagger, time, staggerCancellation.Token);
+                        var due = await Task.WhenAny(first, staggerDelay).ConfigureAwait(false) == staggerDelay;
+                        await staggerCancellation.CancelAsync().ConfigureAwait(false);
                         if (due)
                         {
                             break;
@@ -72,7 +72,7 @@ internal static class StaggeredRace
         }
         finally
         {
-            await over.CancelAsync().ConfigureAwait(false);
+            await raceCancellation.CancelAsync().ConfigureAwait(false);
             foreach (var loser in running)
             {
                 _ = DiscardAsync(loser, discard);

@@ -73,32 +73,32 @@ public static class SwitchLimits
     public const int MaxAddressesPerPeer = 16;
 
     /// <summary>The maximum number of inbound streams per peer for Identify, and separately for Identify push. A peer needs only one.</summary>
-    public const int IdentifyStreams = 4;
+    public const int MaxIdentifyStreams = 4;
 
     /// <summary>The maximum number of inbound ping streams per peer, as set by the specification.</summary>
-    public const int PingStreams = 2;
+    public const int MaxPingStreams = 2;
 
     /// <summary>The maximum number of inbound echo streams per peer. Echo is used to test many concurrent streams.</summary>
-    public const int EchoStreams = 32;
+    public const int MaxEchoStreams = 32;
 
     /// <summary>The maximum number of inbound perf streams per peer. Each can saturate the link.</summary>
-    public const int PerfStreams = 2;
+    public const int MaxPerfStreams = 2;
 
     /// <summary>The maximum size of an Identify message, in bytes. The message is buffered in full.</summary>
-    public const int IdentifyBytes = 64 * 1024;
+    public const int MaxIdentifyBytes = 64 * 1024;
 
     /// <summary>The maximum number of addresses read from an Identify message. Further addresses are ignored.</summary>
-    public const int IdentifyAddresses = 64;
+    public const int MaxIdentifyAddresses = 64;
 
     /// <summary>The maximum number of protocols read from an Identify message. Further protocols are ignored.</summary>
-    public const int IdentifyProtocols = 256;
+    public const int MaxIdentifyProtocols = 256;
 
     /// <summary>The maximum length of a protocol id in multistream-select, in bytes, including its newline.</summary>
-    public const int MultistreamBytes = 1024;
+    public const int MaxMultistreamTokenBytes = 1024;
 
     /// <summary>The maximum number of protocols that a remote peer may propose for one stream before negotiation is aborted.</summary>
-    public const int MultistreamProposals = 64;
+    public const int MaxMultistreamProposals = 64;
 
     /// <summary>The maximum size of the HTTP head in a WebSocket handshake, in bytes.</summary>
-    public const int HttpHeadBytes = 8 * 1024;
+    public const int MaxHttpHeadBytes = 8 * 1024;
 }

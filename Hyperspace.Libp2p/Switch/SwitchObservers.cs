@@ -6,21 +6,21 @@ namespace Hyperspace.Libp2p.Switch;
 /// Notifies observers of peer connections and disconnections, one call at a time and in order. Under a single lock, each peer's current state is compared with
 /// the state last reported.
 /// </summary>
-/// <param name="epochOf">Returns a peer's connection epoch, or 0 if it is not connected.</param>
+/// <param name="getEpoch">Returns a peer's connection epoch, or 0 if it is not connected.</param>
 /// <param name="find">Returns a peer's peer store entry.</param>
-/// <param name="came">Called when a peer is reported as connected, with the number of connected peers.</param>
-/// <param name="went">Called when a peer is reported as disconnected, with the reason and the number of connected peers.</param>
+/// <param name="onConnected">Called when a peer is reported as connected, with the number of connected peers.</param>
+/// <param name="onDisconnected">Called when a peer is reported as disconnected, with the reason and the number of connected peers.</param>
 /// <param name="logger">The logger for exceptions thrown by observers.</param>
 internal sealed class SwitchObservers(
-    Func<PeerId, long> epochOf,
+    Func<PeerId, long> getEpoch,
     Func<PeerId, PeerRecord?> find,
-    Action<PeerRecord, int> came,
-    Action<PeerId, string, int> went,
+    Action<PeerRecord, int> onConnected,
+    Action<PeerId, string, int> onDisconnected,
     ILogger logger
 )
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<PeerId, long> _told = [];
+    private readonly Dictionary<PeerId, long> _reported = [];
     private readonly Dictionary<PeerId, long> _identified = [];
     private ISwitchObserver[] _observers = [];
 
@@ -29,11 +29,11 @@ internal sealed class SwitchObservers(
         lock (_gate)
         {
             _observers = [.. _observers, observer];
-            foreach (var peer in _told.Keys.ToArray())
+            foreach (var peer in _reported.Keys.ToArray())
             {
                 if (find(peer) is { } record)
                 {
-                    Call(() => observer.PeerIdentified(record));
+                    InvokeSafely(() => observer.PeerIdentified(record));
                 }
             }
         }
@@ -42,22 +42,22 @@ internal sealed class SwitchObservers(
     }
 
     /// <summary>Handles an Identify result from a connection with the given epoch.</summary>
-    public void Identified(PeerRecord record, long epoch, bool changed)
+    public void OnIdentified(PeerRecord record, long epoch, bool changed)
     {
         lock (_gate)
         {
-            var current = epochOf(record.Peer);
+            var current = getEpoch(record.Peer);
             if (current == 0 || current != epoch)
             {
                 return;
             }
 
             _identified[record.Peer] = epoch;
-            if (_told.TryGetValue(record.Peer, out var told) && told == epoch)
+            if (_reported.TryGetValue(record.Peer, out var reported) && reported == epoch)
             {
                 if (changed)
                 {
-                    TellAll(o => o.PeerUpdated(record));
+                    NotifyAll(o => o.PeerUpdated(record));
                 }
 
                 return;
@@ -72,40 +72,40 @@ internal sealed class SwitchObservers(
     {
         lock (_gate)
         {
-            var epoch = epochOf(peer);
-            if (_told.TryGetValue(peer, out var told) && told != epoch)
+            var epoch = getEpoch(peer);
+            if (_reported.TryGetValue(peer, out var reported) && reported != epoch)
             {
-                _told.Remove(peer);
-                went(peer, reason, _told.Count);
-                TellAll(o => o.PeerDisconnected(peer));
+                _reported.Remove(peer);
+                onDisconnected(peer, reason, _reported.Count);
+                NotifyAll(o => o.PeerDisconnected(peer));
             }
 
             if (_identified.TryGetValue(peer, out var identified) && identified != epoch)
             {
                 _identified.Remove(peer);
             }
-            else if (identified != 0 && !_told.ContainsKey(peer) && find(peer) is { } record)
+            else if (identified != 0 && !_reported.ContainsKey(peer) && find(peer) is { } record)
             {
-                _told[peer] = epoch;
-                came(record, _told.Count);
-                TellAll(o => o.PeerIdentified(record));
+                _reported[peer] = epoch;
+                onConnected(record, _reported.Count);
+                NotifyAll(o => o.PeerIdentified(record));
             }
         }
     }
 
-    private void TellAll(Action<ISwitchObserver> tell)
+    private void NotifyAll(Action<ISwitchObserver> notify)
     {
         foreach (var observer in _observers)
         {
-            Call(() => tell(observer));
+            InvokeSafely(() => notify(observer));
         }
     }
 
-    private void Call(Action tell)
+    private void InvokeSafely(Action notify)
     {
         try
         {
-            tell();
+            notify();
         }
         catch (Exception e)
         {

@@ -29,7 +29,7 @@ public sealed record SwitchOptions
     /// streams send data without waiting for confirmation. List a protocol only if all its implementations accept data sent with the proposal; js-libp2p 3 does
     /// not always do so.
     /// </summary>
-    public IReadOnlySet<string> PromptProtocols { get; init; } = new HashSet<string>();
+    public IReadOnlySet<string> OptimisticProtocols { get; init; } = new HashSet<string>();
 
     /// <summary>The time provider.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
@@ -47,7 +47,7 @@ public sealed record SwitchOptions
     public int LowWater { get; init; } = SwitchLimits.LowWater;
 
     /// <summary>The time for which a new connection is exempt from trimming. Protocols need a few seconds to tag the peer.</summary>
-    public TimeSpan ConnectionGrace { get; init; } = TimeSpan.FromSeconds(20);
+    public TimeSpan ConnectionGracePeriod { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>The interval between checks for too many connections.</summary>
     public TimeSpan TrimInterval { get; init; } = TimeSpan.FromSeconds(10);

@@ -56,34 +56,34 @@ internal abstract class DuplexStream : Stream
 }
 
 /// <summary>A stream that replays bytes that were already read from an inner stream, then continues with that stream.</summary>
-internal sealed class PrefixedStream(ReadOnlyMemory<byte> first, Stream rest) : DuplexStream
+internal sealed class PrefixedStream(ReadOnlyMemory<byte> prefix, Stream inner) : DuplexStream
 {
-    private ReadOnlyMemory<byte> _first = first;
+    private ReadOnlyMemory<byte> _prefix = prefix;
 
     /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        if (_first.IsEmpty || buffer.IsEmpty)
+        if (_prefix.IsEmpty || buffer.IsEmpty)
         {
-            return rest.ReadAsync(buffer, cancellationToken);
+            return inner.ReadAsync(buffer, cancellationToken);
         }
 
-        var count = Math.Min(buffer.Length, _first.Length);
-        _first[..count].CopyTo(buffer);
-        _first = _first[count..];
+        var count = Math.Min(buffer.Length, _prefix.Length);
+        _prefix[..count].CopyTo(buffer);
+        _prefix = _prefix[count..];
         return ValueTask.FromResult(count);
     }
 
     /// <inheritdoc/>
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        rest.WriteAsync(buffer, cancellationToken);
+        inner.WriteAsync(buffer, cancellationToken);
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)
     {
         if (disposing)
         {
-            rest.Dispose();
+            inner.Dispose();
         }
 
         base.Dispose(disposing);

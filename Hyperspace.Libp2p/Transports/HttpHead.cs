@@ -16,7 +16,7 @@ internal sealed class HttpHead
     /// <summary>Parses an HTTP head, including its terminating empty line. Returns null if it is invalid.</summary>
     public static HttpHead? Parse(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length > SwitchLimits.HttpHeadBytes || !bytes.EndsWith("\r\n\r\n"u8) || bytes.ContainsAnyExceptInRange((byte)'\t', (byte)'~'))
+        if (bytes.Length > SwitchLimits.MaxHttpHeadBytes || !bytes.EndsWith("\r\n\r\n"u8) || bytes.ContainsAnyExceptInRange((byte)'\t', (byte)'~'))
         {
             return null;
         }
@@ -38,24 +38,24 @@ internal sealed class HttpHead
     }
 
     /// <summary>Returns a header field's value, or null unless the field occurs exactly once.</summary>
-    public string? Single(string name)
+    public string? GetSingleValue(string name)
     {
         var values = _fields.Where(f => f.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(f => f.Value).Take(2).ToArray();
         return values is [var only] ? only : null;
     }
 
     /// <summary>Returns whether a header field's comma-separated values include <paramref name="token"/>.</summary>
-    public bool Has(string name, string token) =>
+    public bool HasToken(string name, string token) =>
         _fields
             .Where(f => f.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             .SelectMany(f => f.Value.Split(',', StringSplitOptions.TrimEntries))
             .Contains(token, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Reads an HTTP head up to its empty line. Also returns any bytes that were read after the head.</summary>
-    /// <exception cref="IOException">The stream ended early, or the head exceeds <see cref="SwitchLimits.HttpHeadBytes"/>.</exception>
+    /// <exception cref="IOException">The stream ended early, or the head exceeds <see cref="SwitchLimits.MaxHttpHeadBytes"/>.</exception>
     public static async Task<(byte[] Head, byte[] Behind)> ReadAsync(Stream stream, CancellationToken cancellationToken)
     {
-        var buffer = new byte[SwitchLimits.HttpHeadBytes];
+        var buffer = new byte[SwitchLimits.MaxHttpHeadBytes];
         for (var length = 0; ; )
         {
             var read = await stream.ReadAsync(buffer.AsMemory(length), cancellationToken).ConfigureAwait(false);
@@ -63,7 +63,7 @@ internal sealed class HttpHead
             {
                 throw new IOException(
                     length == buffer.Length
-                        ? $"The HTTP headers exceed the maximum of {SwitchLimits.HttpHeadBytes} bytes."
+                        ? $"The HTTP headers exceed the maximum of {SwitchLimits.MaxHttpHeadBytes} bytes."
                         : "The remote peer closed the connection before the HTTP headers were complete."
                 );
             }

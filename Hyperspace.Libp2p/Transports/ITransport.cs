@@ -20,7 +20,7 @@ internal interface ITransportListener : IAsyncDisposable
 {
     /// <summary>
     /// The listener's current addresses, with bound ports and without a trailing <c>/p2p</c>. Implementations call
-    /// <see cref="Switch.Libp2pSwitch.AddressesChanged"/> when they change.
+    /// <see cref="Switch.Libp2pSwitch.NotifyAddressesChanged"/> when they change.
     /// </summary>
     IReadOnlyList<Multiaddr> Addresses { get; }
 

@@ -7,7 +7,7 @@ namespace Hyperspace.Libp2p.Transports;
 internal static class LocalAddresses
 {
     private static int _changes;
-    private static volatile Known? _known;
+    private static volatile Snapshot? _snapshot;
 
     static LocalAddresses() => NetworkChange.NetworkAddressChanged += (_, _) => Interlocked.Increment(ref _changes);
 
@@ -18,12 +18,12 @@ internal static class LocalAddresses
         {
             // Read the counter before the addresses, so that a change during the lookup invalidates the result.
             var changes = Volatile.Read(ref _changes);
-            if (_known is not { } known || known.Changes != changes)
+            if (_snapshot is not { } snapshot || snapshot.Changes != changes)
             {
-                _known = known = new Known(changes, LookUp());
+                _snapshot = snapshot = new Snapshot(changes, LookUp());
             }
 
-            return known.Addresses;
+            return snapshot.Addresses;
         }
     }
 
@@ -36,5 +36,5 @@ internal static class LocalAddresses
                 .Select(a => a.Address),
         ];
 
-    private sealed record Known(int Changes, IReadOnlyList<IPAddress> Addresses);
+    private sealed record Snapshot(int Changes, IReadOnlyList<IPAddress> Addresses);
 }

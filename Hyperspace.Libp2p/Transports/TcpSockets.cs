@@ -131,7 +131,7 @@ internal static class TcpSockets
     }
 
     /// <summary>Returns the endpoints at which a listening socket is reachable. A wildcard address expands to the address of each interface.</summary>
-    public static IEnumerable<IPEndPoint> Reached(IPEndPoint endpoint) =>
+    public static IEnumerable<IPEndPoint> ExpandWildcard(IPEndPoint endpoint) =>
         endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any)
             ? LocalAddresses.All.Where(a => a.AddressFamily == endpoint.AddressFamily && !a.IsIPv6LinkLocal).Select(a => new IPEndPoint(a, endpoint.Port))
             : [endpoint];

@@ -25,7 +25,7 @@ internal sealed class TcpTransport : ITransport
     {
         private readonly IPEndPoint _endpoint = (IPEndPoint)socket.LocalEndPoint!;
 
-        public IReadOnlyList<Multiaddr> Addresses => [.. TcpSockets.Reached(_endpoint).Select(Multiaddr.FromTcp)];
+        public IReadOnlyList<Multiaddr> Addresses => [.. TcpSockets.ExpandWildcard(_endpoint).Select(Multiaddr.FromTcp)];
 
         public async ValueTask<RawConnection> AcceptAsync(CancellationToken cancellationToken)
         {

@@ -10,8 +10,8 @@ namespace Hyperspace.Libp2p.Transports;
 /// The WebSocket transport (libp2p/specs websockets). Dials <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> followed by <c>/ws</c>, <c>/wss</c> or <c>/tls/ws</c>.
 /// Listens only on IP addresses without TLS. To accept TLS, use a reverse proxy that has a certificate.
 /// </summary>
-/// <param name="trust">Validates the TLS server certificate, or null to use the system's validation.</param>
-internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? trust = null) : ITransport
+/// <param name="validateCertificate">Validates the TLS server certificate, or null to use the system's validation.</param>
+internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? validateCertificate = null) : ITransport
 {
     /// <inheritdoc/>
     public bool CanDial(Multiaddr address) => TcpSockets.IsHostAndPort(address) && (IsPlain(address) || IsSecure(address));
@@ -28,7 +28,7 @@ internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? tr
         {
             if (IsSecure(address))
             {
-                var tls = new SslStream(stream, leaveInnerStreamOpen: false, trust);
+                var tls = new SslStream(stream, leaveInnerStreamOpen: false, validateCertificate);
                 stream = tls;
                 await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = host }, cancellationToken).ConfigureAwait(false);
             }
@@ -60,19 +60,19 @@ internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? tr
     private static bool IsSecure(Multiaddr address) =>
         address.WithoutPeer().Components is [_, _, { Protocol: "wss" }] or [_, _, { Protocol: "tls" }, { Protocol: "ws" }];
 
-    private static Multiaddr At(IPEndPoint endpoint) => Multiaddr.Parse($"{Multiaddr.FromTcp(endpoint)}/ws");
+    private static Multiaddr ToMultiaddr(IPEndPoint endpoint) => Multiaddr.Parse($"{Multiaddr.FromTcp(endpoint)}/ws");
 
     private sealed class Listener(Socket socket) : ITransportListener
     {
         private readonly IPEndPoint _endpoint = (IPEndPoint)socket.LocalEndPoint!;
 
-        public IReadOnlyList<Multiaddr> Addresses => [.. TcpSockets.Reached(_endpoint).Select(At)];
+        public IReadOnlyList<Multiaddr> Addresses => [.. TcpSockets.ExpandWildcard(_endpoint).Select(ToMultiaddr)];
 
         public async ValueTask<RawConnection> AcceptAsync(CancellationToken cancellationToken)
         {
             var accepted = await TcpSockets.AcceptAsync(socket, cancellationToken).ConfigureAwait(false);
             var stream = new NetworkStream(accepted.Socket, ownsSocket: true);
-            return new RawConnection(stream, At(accepted.Remote)) { Handshake = token => WebSocketUpgrade.AcceptAsync(stream, token) };
+            return new RawConnection(stream, ToMultiaddr(accepted.Remote)) { Handshake = token => WebSocketUpgrade.AcceptAsync(stream, token) };
         }
 
         public ValueTask DisposeAsync()

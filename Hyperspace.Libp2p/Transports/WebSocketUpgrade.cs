@@ -35,7 +35,7 @@ internal static class WebSocketUpgrade
     public static async Task<Stream> AcceptAsync(Stream transport, CancellationToken cancellationToken)
     {
         var (head, rest) = await HttpHead.ReadAsync(transport, cancellationToken).ConfigureAwait(false);
-        var (status, fields) = Answer(head);
+        var (status, fields) = CreateResponse(head);
         await transport.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\n{fields}\r\n"), cancellationToken).ConfigureAwait(false);
         return status.StartsWith("101", StringComparison.Ordinal)
             ? Open(transport, rest, isServer: true)
@@ -43,13 +43,13 @@ internal static class WebSocketUpgrade
     }
 
     /// <summary>Returns the response status and CRLF-terminated header fields for a request head.</summary>
-    internal static (string Status, string Fields) Answer(ReadOnlySpan<byte> head)
+    internal static (string Status, string Fields) CreateResponse(ReadOnlySpan<byte> head)
     {
         const string Closing = "Connection: close\r\nContent-Length: 0\r\n";
         if (
             HttpHead.Parse(head) is not { } request
             || request.FirstLine.Split(' ') is not [var method, var target, "HTTP/1.1"]
-            || request.Single("Host") is null
+            || request.GetSingleValue("Host") is null
         )
         {
             return ("400 Bad Request", Closing);
@@ -65,13 +65,13 @@ internal static class WebSocketUpgrade
             return ("404 Not Found", Closing);
         }
 
-        if (!request.Has("Upgrade", "websocket") || !request.Has("Connection", "Upgrade") || request.Single("Sec-WebSocket-Version") != "13")
+        if (!request.HasToken("Upgrade", "websocket") || !request.HasToken("Connection", "Upgrade") || request.GetSingleValue("Sec-WebSocket-Version") != "13")
         {
             return ("426 Upgrade Required", "Upgrade: websocket\r\nConnection: Upgrade, close\r\nSec-WebSocket-Version: 13\r\nContent-Length: 0\r\n");
         }
 
-        return request.Single("Sec-WebSocket-Key") is { } key && Base64.IsValid(key, out var length) && length == KeyLength
-            ? ("101 Switching Protocols", $"Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: {AcceptOf(key)}\r\n")
+        return request.GetSingleValue("Sec-WebSocket-Key") is { } key && Base64.IsValid(key, out var length) && length == KeyLength
+            ? ("101 Switching Protocols", $"Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: {ComputeAcceptKey(key)}\r\n")
             : ("400 Bad Request", Closing);
     }
 
@@ -90,18 +90,18 @@ internal static class WebSocketUpgrade
 
         // No extensions or subprotocols were requested, so the server must not select any.
         return
-            response.Has("Upgrade", "websocket")
-            && response.Has("Connection", "Upgrade")
-            && response.Single("Sec-WebSocket-Accept") == AcceptOf(key)
-            && response.Single("Sec-WebSocket-Extensions") is null or ""
-            && response.Single("Sec-WebSocket-Protocol") is null
+            response.HasToken("Upgrade", "websocket")
+            && response.HasToken("Connection", "Upgrade")
+            && response.GetSingleValue("Sec-WebSocket-Accept") == ComputeAcceptKey(key)
+            && response.GetSingleValue("Sec-WebSocket-Extensions") is null or ""
+            && response.GetSingleValue("Sec-WebSocket-Protocol") is null
             ? null
             : "the response headers do not match the request.";
     }
 
     /// <summary>Computes the Sec-WebSocket-Accept value for a key.</summary>
 #pragma warning disable CA5350 // RFC 6455 prescribes SHA-1; it protects nothing.
-    internal static string AcceptOf(string key) => Convert.ToBase64String(SHA1.HashData(Encoding.ASCII.GetBytes(key + Magic)));
+    internal static string ComputeAcceptKey(string key) => Convert.ToBase64String(SHA1.HashData(Encoding.ASCII.GetBytes(key + Magic)));
 #pragma warning restore CA5350
 
     private static WebSocketStream Open(Stream transport, byte[] rest, bool isServer)

@@ -26,11 +26,11 @@ public static class YamuxLimits
     public const long UnreadBudget = 128 * 1024 * 1024;
 
     /// <summary>The maximum payload size of an outbound data frame, in bytes. The frame and its header fit in one Noise frame.</summary>
-    public const int MaxFrame = 65519 - YamuxHeader.Size;
+    public const int MaxFrameSize = 65519 - YamuxHeader.Size;
 
     /// <summary>The timeout for a ping response, after which the connection is considered dead.</summary>
     public static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The time that a locally closed stream waits for the remote peer's FIN before it is reset.</summary>
-    public static readonly TimeSpan Linger = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(15);
 }

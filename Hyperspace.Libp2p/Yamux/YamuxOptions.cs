@@ -21,15 +21,15 @@ internal sealed record YamuxOptions
     /// <inheritdoc cref="YamuxLimits.UnreadBudget"/>
     public long UnreadBudget { get; init; } = YamuxLimits.UnreadBudget;
 
-    /// <inheritdoc cref="YamuxLimits.MaxFrame"/>
-    public int MaxFrame { get; init; } = YamuxLimits.MaxFrame;
+    /// <inheritdoc cref="YamuxLimits.MaxFrameSize"/>
+    public int MaxFrameSize { get; init; } = YamuxLimits.MaxFrameSize;
 
     /// <summary>The interval between keep-alive pings.</summary>
-    public TimeSpan KeepAlive { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan KeepAliveInterval { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <inheritdoc cref="YamuxLimits.PingTimeout"/>
     public TimeSpan PingTimeout { get; init; } = YamuxLimits.PingTimeout;
 
-    /// <inheritdoc cref="YamuxLimits.Linger"/>
-    public TimeSpan Linger { get; init; } = YamuxLimits.Linger;
+    /// <inheritdoc cref="YamuxLimits.LingerTimeout"/>
+    public TimeSpan LingerTimeout { get; init; } = YamuxLimits.LingerTimeout;
 }

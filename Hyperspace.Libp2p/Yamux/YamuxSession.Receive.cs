@@ -5,7 +5,7 @@ internal sealed partial class YamuxSession
 {
     private readonly byte[] _header = new byte[YamuxHeader.Size];
     private int _headerLength;
-    private uint _dataLeft;
+    private uint _dataRemaining;
     private YamuxStream? _dataStream;
     private bool _finAfterData;
 
@@ -15,17 +15,17 @@ internal sealed partial class YamuxSession
     {
         while (bytes.Length > 0)
         {
-            if (_dataLeft > 0)
+            if (_dataRemaining > 0)
             {
-                var taken = (int)Math.Min(_dataLeft, (uint)bytes.Length);
-                if (_dataStream is { Gone: false, Discarding: false })
+                var taken = (int)Math.Min(_dataRemaining, (uint)bytes.Length);
+                if (_dataStream is { IsRemoved: false, Discarding: false })
                 {
                     host.DataReceived(_dataStream, bytes[..taken]);
                 }
 
-                _dataLeft -= (uint)taken;
+                _dataRemaining -= (uint)taken;
                 bytes = bytes[taken..];
-                if (_dataLeft == 0)
+                if (_dataRemaining == 0)
                 {
                     EndData();
                 }
@@ -125,25 +125,25 @@ internal sealed partial class YamuxSession
             host.WindowOpened(stream);
         }
 
-        if (stream is null || stream.Gone)
+        if (stream is null || stream.IsRemoved)
         {
             return;
         }
 
         if ((header.Flags & YamuxFlags.Rst) != 0)
         {
-            Forget(stream);
+            RemoveStream(stream);
             host.StreamReset(stream);
         }
         else if ((header.Flags & YamuxFlags.Fin) != 0)
         {
-            if (_dataLeft > 0)
+            if (_dataRemaining > 0)
             {
                 _finAfterData = true;
             }
             else
             {
-                RemoteFinished(stream);
+                HandleFin(stream);
             }
         }
     }
@@ -200,7 +200,7 @@ internal sealed partial class YamuxSession
             }
         }
 
-        _dataLeft = header.Length;
+        _dataRemaining = header.Length;
         _dataStream = stream;
     }
 
@@ -211,20 +211,20 @@ internal sealed partial class YamuxSession
         if (_finAfterData)
         {
             _finAfterData = false;
-            if (stream is { Gone: false })
+            if (stream is { IsRemoved: false })
             {
-                RemoteFinished(stream);
+                HandleFin(stream);
             }
         }
     }
 
-    private void RemoteFinished(YamuxStream stream)
+    private void HandleFin(YamuxStream stream)
     {
         if (!stream.ReadClosed)
         {
             stream.ReadClosed = true;
             host.RemoteClosed(stream);
-            ForgetWhenClosed(stream);
+            RemoveIfClosed(stream);
         }
     }
 }

@@ -16,7 +16,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     private uint _nextPing;
     private uint? _pingInFlight;
     private TimeSpan _pingSentAt;
-    private long _tuned;
+    private long _windowGrowth;
     private long _unread;
     private int _inbound;
     private int _inboundUnacknowledged;
@@ -59,11 +59,11 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
             throw new InvalidOperationException("The stream is closed for writing.");
         }
 
-        var count = (int)Math.Min(Math.Min((uint)data.Length, stream.SendWindow), (uint)options.MaxFrame);
+        var count = (int)Math.Min(Math.Min((uint)data.Length, stream.SendWindow), (uint)options.MaxFrameSize);
         if (count > 0)
         {
             stream.SendWindow -= (uint)count;
-            Send(YamuxType.Data, AckFlag(stream), stream.Id, (uint)count, data[..count]);
+            Send(YamuxType.Data, TakeAckFlag(stream), stream.Id, (uint)count, data[..count]);
         }
 
         return count;
@@ -75,29 +75,29 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         if (!stream.WriteClosed)
         {
             stream.WriteClosed = true;
-            Send(YamuxType.WindowUpdate, AckFlag(stream) | YamuxFlags.Fin, stream.Id, 0);
-            ForgetWhenClosed(stream);
+            Send(YamuxType.WindowUpdate, TakeAckFlag(stream) | YamuxFlags.Fin, stream.Id, 0);
+            RemoveIfClosed(stream);
         }
     }
 
     /// <summary>Sends RST and removes the stream. This method is idempotent.</summary>
     public void Reset(YamuxStream stream)
     {
-        if (!stream.Gone)
+        if (!stream.IsRemoved)
         {
             Send(YamuxType.WindowUpdate, YamuxFlags.Rst, stream.Id, 0);
-            Forget(stream);
+            RemoveStream(stream);
         }
     }
 
     /// <summary>
-    /// Stops delivering a stream's data to the host. The stream is reset if the remote peer's FIN does not arrive within <see cref="YamuxOptions.Linger"/>.
+    /// Stops delivering a stream's data to the host. The stream is reset if the remote peer's FIN does not arrive within <see cref="YamuxOptions.LingerTimeout"/>.
     /// </summary>
     public void Discard(YamuxStream stream, TimeSpan now)
     {
-        Take(stream, stream.Unread);
+        ReleaseUnread(stream, stream.Unread);
         stream.Discarding = true;
-        stream.DiscardUntil = now + options.Linger;
+        stream.DiscardUntil = now + options.LingerTimeout;
     }
 
     /// <summary>
@@ -105,9 +105,9 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     /// </summary>
     public void Consumed(YamuxStream stream, uint count, TimeSpan now)
     {
-        Take(stream, count);
+        ReleaseUnread(stream, count);
         stream.Credit += count;
-        if (stream.Gone || stream.ReadClosed || stream.Discarding || stream.Credit < stream.TargetWindow / 2)
+        if (stream.IsRemoved || stream.ReadClosed || stream.Discarding || stream.Credit < stream.TargetWindow / 2)
         {
             return;
         }
@@ -116,9 +116,9 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         if (RoundTrip is { } rtt && now - stream.EpochStart < 4 * rtt && stream.TargetWindow < options.MaxWindow)
         {
             var growth = Math.Min(stream.TargetWindow, options.MaxWindow - stream.TargetWindow);
-            if (_tuned + growth <= options.WindowBudget)
+            if (_windowGrowth + growth <= options.WindowBudget)
             {
-                _tuned += growth;
+                _windowGrowth += growth;
                 stream.TargetWindow += growth;
                 stream.Credit += growth;
             }
@@ -126,7 +126,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
 
         stream.EpochStart = now;
         stream.ReceiveWindow += stream.Credit;
-        Send(YamuxType.WindowUpdate, AckFlag(stream), stream.Id, stream.Credit);
+        Send(YamuxType.WindowUpdate, TakeAckFlag(stream), stream.Id, stream.Credit);
         stream.Credit = 0;
     }
 
@@ -134,7 +134,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     /// Subtracts bytes that left a stream's buffer from the unread totals. Bytes count until then even if the stream was removed, because its reader may still
     /// hold them.
     /// </summary>
-    private void Take(YamuxStream stream, uint count)
+    private void ReleaseUnread(YamuxStream stream, uint count)
     {
         count = Math.Min(count, stream.Unread);
         stream.Unread -= count;
@@ -168,48 +168,48 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
             throw new YamuxException($"The remote peer did not respond to a ping within {options.PingTimeout.TotalSeconds} s.");
         }
 
-        if (now - _pingSentAt >= options.KeepAlive)
+        if (now - _pingSentAt >= options.KeepAliveInterval)
         {
             Ping(now);
         }
 
-        List<YamuxStream>? late = null;
+        List<YamuxStream>? expired = null;
         foreach (var stream in _streams.Values)
         {
             if (stream.Discarding && now >= stream.DiscardUntil)
             {
-                (late ??= []).Add(stream);
+                (expired ??= []).Add(stream);
             }
         }
 
-        foreach (var stream in late ?? [])
+        foreach (var stream in expired ?? [])
         {
             Reset(stream);
             host.StreamReset(stream);
         }
     }
 
-    private void ForgetWhenClosed(YamuxStream stream)
+    private void RemoveIfClosed(YamuxStream stream)
     {
         if (stream is { WriteClosed: true, ReadClosed: true })
         {
-            Forget(stream);
+            RemoveStream(stream);
         }
     }
 
-    private void Forget(YamuxStream stream)
+    private void RemoveStream(YamuxStream stream)
     {
         if (!_streams.Remove(stream.Id))
         {
             return;
         }
 
-        stream.Gone = stream.WriteClosed = stream.ReadClosed = true;
-        _tuned -= stream.TargetWindow - YamuxOptions.InitialWindow;
+        stream.IsRemoved = stream.WriteClosed = stream.ReadClosed = true;
+        _windowGrowth -= stream.TargetWindow - YamuxOptions.InitialWindow;
         if (stream.Inbound)
         {
             _inbound--;
-            _ = AckFlag(stream);
+            _ = TakeAckFlag(stream);
         }
         else if (!stream.Acknowledged)
         {
@@ -224,7 +224,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>Returns the ACK flag for the first frame sent in response to the remote peer's SYN, and marks the stream as acknowledged.</summary>
-    private YamuxFlags AckFlag(YamuxStream stream)
+    private YamuxFlags TakeAckFlag(YamuxStream stream)
     {
         if (!stream.Inbound || stream.Acknowledged)
         {

@@ -46,5 +46,5 @@ internal sealed class YamuxStream(uint id, bool inbound)
     public TimeSpan DiscardUntil { get; internal set; }
 
     /// <summary>Whether the stream has been removed from the session.</summary>
-    public bool Gone { get; internal set; }
+    public bool IsRemoved { get; internal set; }
 }

@@ -69,7 +69,7 @@ public sealed class TroubleTests : IAsyncLifetime
         Assert.Contains("7421", program.Remedy, StringComparison.Ordinal);
         Assert.Contains(
             "default port of the local API",
-            NetworkFindings.CheckBootstrap(At(7420, peer), new DialFailure(DialProblem.NoLibp2p, "", default), isIsolated: true).Remedy,
+            NetworkFindings.CheckBootstrap(At(7420, peer), new DialFailure(DialFailureKind.NotLibp2p, "", default), isIsolated: true).Remedy,
             StringComparison.Ordinal
         );
     }

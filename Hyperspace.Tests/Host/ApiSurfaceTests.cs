@@ -224,7 +224,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
         await using var gossip = new GossipSubService(other.Switch, other.Keys);
         gossip.Subscribe("tests/ws", _ => { });
         await other.Switch.DialAsync(peer.Address);
-        await Eventually.TrueAsync(() => gossip.MeshOf("tests/ws").Count == 1);
+        await Eventually.TrueAsync(() => gossip.GetMesh("tests/ws").Count == 1);
         await gossip.PublishAsync("tests/ws", new byte[] { 1, 2, 3 });
         var received = JsonNode.Parse(await ReceiveAsync(socket))!;
         Assert.Equal("gossip.message", received["method"]!.GetValue<string>());
@@ -247,7 +247,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
             using var lines = new StreamReader(await answer.Content.ReadAsStreamAsync());
             Assert.Equal("""{"jsonrpc":"2.0","result":{"topic":"tests/lines"},"id":7}""", await lines.ReadLineAsync().WaitAsync(Timeout));
             await other.Switch.DialAsync(peer.Address);
-            await Eventually.TrueAsync(() => gossip.MeshOf("tests/lines").Count == 1);
+            await Eventually.TrueAsync(() => gossip.GetMesh("tests/lines").Count == 1);
             await gossip.PublishAsync("tests/lines", new byte[] { 1, 2, 3 });
             var received = JsonNode.Parse((await lines.ReadLineAsync().WaitAsync(Timeout))!)!;
             Assert.Equal("gossip.message", received["method"]!.GetValue<string>());
@@ -255,7 +255,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
         }
 
         // Closing the response unsubscribes the client. The peer leaves the topic when its last subscriber is gone.
-        await Eventually.TrueAsync(() => gossip.MeshOf("tests/lines").Count == 0);
+        await Eventually.TrueAsync(() => gossip.GetMesh("tests/lines").Count == 0);
     }
 
     [Fact]

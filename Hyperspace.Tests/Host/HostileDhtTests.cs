@@ -61,7 +61,7 @@ public class HostileDhtTests(TargetPeer target)
             {
                 Type = MessageType.PutValue,
                 Key = ByteString.CopyFrom(own),
-                Record = KademliaMessages.RecordOf(CapabilityRecords.KeyOf(target.PeerId), record, DateTimeOffset.UtcNow),
+                Record = KademliaMessages.CreateRecord(CapabilityRecords.KeyOf(target.PeerId), record, DateTimeOffset.UtcNow),
             },
         };
         Assert.Null(await AskAsync(neighbour, put));

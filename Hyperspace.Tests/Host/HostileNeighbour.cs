@@ -51,7 +51,7 @@ internal sealed class HostileNeighbour : IAsyncDisposable
     }
 
     /// <summary>Opens a secured connection on which the caller writes raw Yamux frames.</summary>
-    public static async Task<Upgraded> UpgradeAsync(TargetPeer target, KeyPair keys)
+    public static async Task<UpgradedConnection> UpgradeAsync(TargetPeer target, KeyPair keys)
     {
         using var timeout = new CancellationTokenSource(Timeout);
         var raw = await new TcpTransport().DialAsync(target.Address, timeout.Token);
@@ -71,7 +71,7 @@ internal sealed class HostileNeighbour : IAsyncDisposable
         return await _switch.OpenStreamAsync(_target.PeerId, [protocol], timeout.Token);
     }
 
-    public SignedMessage Sign(string topic, ReadOnlySpan<byte> data) => SignedMessage.Sign(Keys, Author.Of(Keys), topic, data, ++_sequence);
+    public SignedMessage Sign(string topic, ReadOnlySpan<byte> data) => SignedMessage.Sign(Keys, Author.From(Keys), topic, data, ++_sequence);
 
     /// <summary>Wraps one encoded message in a length-prefixed GossipSub RPC.</summary>
     public static byte[] Frame(ReadOnlySpan<byte> message)

@@ -100,7 +100,7 @@ public class HostilePeerTests(TargetPeer target)
         using var keys = KeyPair.Generate();
         var connection = await HostileNeighbour.UpgradeAsync(target, keys);
         var calls = new byte[1000 * 256];
-        var request = RpcFrames.Request("capabilities.get", default, TimeSpan.FromSeconds(60), null);
+        var request = RpcFrames.EncodeRequest("capabilities.get", default, TimeSpan.FromSeconds(60), null);
         byte[] opening = [.. Multistream, 22, .. "/hyperspace/rpc/1.0.0\n"u8, .. request];
         var at = 0;
         for (uint stream = 1; stream < 500; stream += 2)
@@ -151,7 +151,7 @@ public class HostilePeerTests(TargetPeer target)
         return true;
     }
 
-    private static async Task<bool> EndsAsync(Upgraded connection, CancellationToken cancellationToken)
+    private static async Task<bool> EndsAsync(UpgradedConnection connection, CancellationToken cancellationToken)
     {
         var buffer = new byte[4096];
         try

@@ -35,13 +35,13 @@ public class HostileRpcTests(TargetPeer target)
         {
             "no varint" => [.. Enumerable.Repeat((byte)0xff, 64)],
             "length of 2^40" => [.. Length(1UL << 40), 1, 2, 3],
-            "5 MiB payload" => RpcFrames.Request("tool.invoke", new byte[5 << 20], Deadline, null),
+            "5 MiB payload" => RpcFrames.EncodeRequest("tool.invoke", new byte[5 << 20], Deadline, null),
             "random message" => [16, .. Enumerable.Repeat((byte)0xff, 16)],
             "empty message" => [0],
-            "unknown method" => RpcFrames.Request("no.such", default, Deadline, null),
+            "unknown method" => RpcFrames.EncodeRequest("no.such", default, Deadline, null),
             "unknown version" => new Request { Version = 9, Method = RpcMethods.CapabilitiesGet }.ToLengthPrefixed(),
-            "no method" => RpcFrames.Request("", default, Deadline, null),
-            "long method" => RpcFrames.Request(new string('m', 129), default, Deadline, null),
+            "no method" => RpcFrames.EncodeRequest("", default, Deadline, null),
+            "long method" => RpcFrames.EncodeRequest(new string('m', 129), default, Deadline, null),
             "truncated" => good[..^4],
             _ => [],
         };
@@ -75,7 +75,7 @@ public class HostileRpcTests(TargetPeer target)
     public async Task Each_method_rejects_a_payload_that_it_cannot_parse(string method, string payload, string expected)
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
-        Assert.Equal(expected, await CallAsync(neighbour, RpcFrames.Request(method, Convert.FromHexString(payload), Deadline, null)));
+        Assert.Equal(expected, await CallAsync(neighbour, RpcFrames.EncodeRequest(method, Convert.FromHexString(payload), Deadline, null)));
         await target.AssertWellAsync();
     }
 
@@ -150,11 +150,11 @@ public class HostileRpcTests(TargetPeer target)
         await Eventually.TrueAsync(() => Volatile.Read(ref exhausted) + Volatile.Read(ref reset) >= 2000 - 256);
         Assert.Equal(2000 - 256, exhausted + reset);
         Assert.True(exhausted > 0, "No call was rejected with ResourceExhausted.");
-        Assert.Equal("Payload", await CallAsync(other, RpcFrames.Request(RpcMethods.CapabilitiesGet, default, Deadline, null)));
+        Assert.Equal("Payload", await CallAsync(other, RpcFrames.EncodeRequest(RpcMethods.CapabilitiesGet, default, Deadline, null)));
         await target.AssertWellAsync();
         await enough.CancelAsync();
         await Task.WhenAll(calls);
-        await Eventually.TrueAsync(async () => await CallAsync(neighbour, RpcFrames.Request(RpcMethods.CapabilitiesGet, default, Deadline, null)) == "Payload");
+        await Eventually.TrueAsync(async () => await CallAsync(neighbour, RpcFrames.EncodeRequest(RpcMethods.CapabilitiesGet, default, Deadline, null)) == "Payload");
     }
 
     /// <summary>Sends raw bytes and describes the first response as "Payload", an error status or "reset".</summary>
@@ -177,7 +177,7 @@ public class HostileRpcTests(TargetPeer target)
             ? Response.Parser.ParseFrom(received, prefix, (int)length)
             : null;
 
-    private static byte[] Request(string method, IMessage payload) => RpcFrames.Request(method, payload.ToByteArray(), Deadline, null);
+    private static byte[] Request(string method, IMessage payload) => RpcFrames.EncodeRequest(method, payload.ToByteArray(), Deadline, null);
 
     private static byte[] Length(ulong value)
     {

@@ -25,7 +25,7 @@ public class AutoNatInteropTests(JsPartner js)
         await using var us = await TestSwitch.StartAsync();
         await using var client = new AutoNatClient(us.Switch, new AutoNatOptions { PrivateNetwork = true });
         await us.Switch.DialAsync(peer.Addresses[0]);
-        Assert.Equal(DialBackStatus.DialRefused, await client.AskAsync(peer.PeerId));
+        Assert.Equal(DialBackStatus.DialRefused, await client.RequestDialBackAsync(peer.PeerId));
         Assert.Equal(Reachability.Unknown, client.State.Verdict);
     }
 
@@ -38,7 +38,7 @@ public class AutoNatInteropTests(JsPartner js)
         await using var us = await TestSwitch.StartAsync();
         var server = new AutoNatServer(us.Switch);
         var answers = new TaskCompletionSource<DialBackStatus>();
-        server.Answered += (_, status) => answers.TrySetResult(status);
+        server.Responded += (_, status) => answers.TrySetResult(status);
         await using var peer = await js.StartAsync(line, new { autoNat = true, listen = new[] { $"/ip4/{PublicAddress}/tcp/{port}" } });
 
         // js-libp2p does not advertise a public address until the address is confirmed.

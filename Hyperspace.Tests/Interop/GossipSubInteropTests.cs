@@ -59,9 +59,9 @@ public class GossipSubInteropTests(JsPartner js)
         Assert.Equal("late"u8.ToArray(), (await GossipPeer.NextAsync(peer.Messages)).Data);
 
         await peer.CallAsync("unsubscribe", new { topic = Topic });
-        await Eventually.TrueAsync(() => us.Gossip.SubscribersOf(Topic).Count == 0 && us.Gossip.MeshOf(Topic).Count == 0, what: "the js peer has unsubscribed");
+        await Eventually.TrueAsync(() => us.Gossip.GetSubscribers(Topic).Count == 0 && us.Gossip.GetMesh(Topic).Count == 0, what: "the js peer has unsubscribed");
         await peer.SubscribeAsync(Topic);
-        await Eventually.TrueAsync(() => us.Gossip.SubscribersOf(Topic).Count == 1, what: "the js peer has resubscribed");
+        await Eventually.TrueAsync(() => us.Gossip.GetSubscribers(Topic).Count == 1, what: "the js peer has resubscribed");
         await us.Gossip.PublishAsync(Topic, "back"u8.ToArray());
         Assert.Equal("back"u8.ToArray(), (await GossipPeer.NextAsync(peer.Messages)).Data);
 
@@ -105,10 +105,10 @@ public class GossipSubInteropTests(JsPartner js)
         await peer.SubscribeAsync(Topic);
         await ConnectAsync(us, peer, weDial: true);
         await Eventually.TrueAsync(
-            async () => us.Gossip.SubscribersOf(Topic).Count == 1 && await SubscribesAtAsync(peer, us),
+            async () => us.Gossip.GetSubscribers(Topic).Count == 1 && await SubscribesAtAsync(peer, us),
             what: "each peer has received the other's subscription"
         );
-        Assert.Empty(us.Gossip.MeshOf(Topic));
+        Assert.Empty(us.Gossip.GetMesh(Topic));
 
         foreach (var size in Sizes)
         {
@@ -120,10 +120,10 @@ public class GossipSubInteropTests(JsPartner js)
             Assert.Equal(data, (await GossipPeer.NextAsync(messages)).Data.ToArray());
         }
 
-        Assert.Empty(us.Gossip.MeshOf(Topic));
+        Assert.Empty(us.Gossip.GetMesh(Topic));
         Assert.Empty(JsPeer.Strings(await peer.CallAsync("mesh", new { topic = Topic }), "peers"));
         Assert.True(await ScoreAtAsync(peer, us) >= 0);
-        Assert.True(us.Gossip.ScoreOf(peer.PeerId) >= 0);
+        Assert.True(us.Gossip.GetScore(peer.PeerId) >= 0);
     }
 
     [SkippableFact]
@@ -190,7 +190,7 @@ public class GossipSubInteropTests(JsPartner js)
     private static Task UntilMeshedAsync(GossipPeer us, JsPeer peer) =>
         Eventually.TrueAsync(
             async () =>
-                us.Gossip.MeshOf(Topic).Contains(peer.PeerId)
+                us.Gossip.GetMesh(Topic).Contains(peer.PeerId)
                 && JsPeer.Strings(await peer.CallAsync("mesh", new { topic = Topic }), "peers").Contains(us.PeerId.ToString()),
             what: "each peer is in the other's mesh"
         );

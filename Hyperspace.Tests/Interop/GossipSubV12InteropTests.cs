@@ -22,7 +22,7 @@ public class GossipSubV12InteropTests(JsPartner js)
         await using var other = await js.StartAsync(3, Options);
         await using var us = await GossipPeer.StartAsync();
         var verdict = new TaskCompletionSource<Validation>();
-        us.Gossip.Validate(Topic, async (_, cancellationToken) => await verdict.Task.WaitAsync(cancellationToken));
+        us.Gossip.RegisterValidator(Topic, async (_, cancellationToken) => await verdict.Task.WaitAsync(cancellationToken));
         us.Subscribe(Topic);
         foreach (var peer in (JsPeer[])[bringer, other])
         {
@@ -43,7 +43,7 @@ public class GossipSubV12InteropTests(JsPartner js)
         await using var refuser = await js.StartAsync(3, Options);
         await using var us = await GossipPeer.StartAsync();
         var verdict = new TaskCompletionSource<Validation>();
-        us.Gossip.Validate(Topic, async (_, cancellationToken) => await verdict.Task.WaitAsync(cancellationToken));
+        us.Gossip.RegisterValidator(Topic, async (_, cancellationToken) => await verdict.Task.WaitAsync(cancellationToken));
         us.Subscribe(Topic);
         var (others, _) = us.Subscribe(Other);
         await JoinAsync(us, author, Topic);
@@ -61,7 +61,7 @@ public class GossipSubV12InteropTests(JsPartner js)
         Assert.Equal(refuser.PeerId, (await GossipPeer.NextAsync(others)).Author);
         verdict.SetResult(Validation.Accept);
         await Eventually.TrueAsync(() => us.Gossip.Counters.Delivered == 2, what: "both messages are delivered");
-        Assert.Equal(1, us.Gossip.Counters.Spared);
+        Assert.Equal(1, us.Gossip.Counters.Suppressed);
     }
 
     [ThoroughFact]
@@ -94,7 +94,7 @@ public class GossipSubV12InteropTests(JsPartner js)
         us.Subscribe(Topic);
         await us.Network.Switch.DialAsync(pruner.Addresses[0]);
         await Eventually.TrueAsync(() => us.Network.Switch.ConnectedPeers.Contains(introduced.PeerId), what: "we have dialed the peer that the js peer suggested");
-        Assert.DoesNotContain(pruner.PeerId, us.Gossip.MeshOf(Topic));
+        Assert.DoesNotContain(pruner.PeerId, us.Gossip.GetMesh(Topic));
     }
 
     [ThoroughFact]
@@ -116,8 +116,8 @@ public class GossipSubV12InteropTests(JsPartner js)
             ),
             "peers"
         );
-        await Eventually.TrueAsync(() => us.Gossip.SubscribersOf(Topic).Count == Count, what: "all 20 js peers have subscribed");
-        await Eventually.TrueAsync(() => us.Gossip.MeshOf(Topic).Count > 0, what: "a mesh has formed");
+        await Eventually.TrueAsync(() => us.Gossip.GetSubscribers(Topic).Count == Count, what: "all 20 js peers have subscribed");
+        await Eventually.TrueAsync(() => us.Gossip.GetMesh(Topic).Count > 0, what: "a mesh has formed");
         await us.Gossip.PublishAsync(Topic, "ours"u8.ToArray());
         await host.CallAsync("swarmPublish", new { topic = Topic });
         var authors = new HashSet<string>();
@@ -133,7 +133,7 @@ public class GossipSubV12InteropTests(JsPartner js)
         );
         var scores = (await host.CallAsync("swarmScores", new { peer = us.PeerId.ToString() })).GetProperty("scores").EnumerateArray();
         Assert.All(scores, s => Assert.True(s.GetDouble() >= 0));
-        Assert.All(us.Gossip.Scores(), s => Assert.Equal(0, s.Colocation));
+        Assert.All(us.Gossip.GetScores(), s => Assert.Equal(0, s.Colocation));
     }
 
     private static async Task JoinAsync(GossipPeer us, JsPeer peer, string topic)
@@ -142,7 +142,7 @@ public class GossipSubV12InteropTests(JsPartner js)
         await us.Network.Switch.DialAsync(peer.Addresses[0]);
         await Eventually.TrueAsync(
             async () =>
-                us.Gossip.MeshOf(topic).Contains(peer.PeerId)
+                us.Gossip.GetMesh(topic).Contains(peer.PeerId)
                 && JsPeer.Strings(await peer.CallAsync("mesh", new { topic }), "peers").Contains(us.PeerId.ToString()),
             what: "each peer is in the other's mesh"
         );

@@ -15,7 +15,7 @@ public class JsSwitchTests(JsPartner js)
         await using var us = await TestSwitch.StartAsync();
         Assert.Equal(us.PeerId, await peer.DialAsync(us.Address));
         await ExerciseAsync(peer, us);
-        var connection = Assert.Single(us.Switch.ConnectionsOf(peer.PeerId));
+        var connection = Assert.Single(us.Switch.GetConnections(peer.PeerId));
         Assert.True(connection.Inbound);
         Assert.True(connection.EarlyMuxer);
     }
@@ -29,7 +29,7 @@ public class JsSwitchTests(JsPartner js)
         await using var us = await TestSwitch.StartAsync();
         Assert.Equal(peer.PeerId, await us.Switch.DialAsync(peer.Addresses[0]));
         await ExerciseAsync(peer, us);
-        var connection = Assert.Single(us.Switch.ConnectionsOf(peer.PeerId));
+        var connection = Assert.Single(us.Switch.GetConnections(peer.PeerId));
         Assert.False(connection.Inbound);
         Assert.True(connection.EarlyMuxer);
     }
@@ -49,7 +49,7 @@ public class JsSwitchTests(JsPartner js)
             var data = Bytes(100_000);
             Assert.Equal(data, await peer.EchoAsync(us.PeerId, data));
             Assert.Equal(data, await us.EchoAsync(peer.PeerId, data));
-            Assert.False(Assert.Single(us.Switch.ConnectionsOf(peer.PeerId)).EarlyMuxer);
+            Assert.False(Assert.Single(us.Switch.GetConnections(peer.PeerId)).EarlyMuxer);
         }
     }
 

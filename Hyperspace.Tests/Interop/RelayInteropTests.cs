@@ -25,7 +25,7 @@ public class RelayInteropTests(JsPartner js)
         Assert.Equal(target.PeerId, await dialer.Switch.DialAsync(address));
         var data = Bytes(10_000);
         Assert.Equal(data, await dialer.EchoLimitedAsync(target.PeerId, data));
-        await Eventually.TrueAsync(() => target.Switch.ConnectionsOf(dialer.PeerId).Count > 0);
+        await Eventually.TrueAsync(() => target.Switch.GetConnections(dialer.PeerId).Count > 0);
         Assert.Equal(data, await target.EchoLimitedAsync(dialer.PeerId, data));
         Assert.True(dialer.ConnectionTo(target.PeerId).Limited);
         Assert.True(target.ConnectionTo(dialer.PeerId).Limited);
@@ -109,7 +109,7 @@ public class RelayInteropTests(JsPartner js)
         await dialer.Switch.DialAsync(await target.ListenAtAsync(relay.Addresses[0]));
         Assert.Equal(10_000, (await dialer.EchoLimitedAsync(target.PeerId, Bytes(10_000))).Length);
         await Assert.ThrowsAnyAsync<IOException>(() => dialer.EchoLimitedAsync(target.PeerId, Bytes(100_000)));
-        await Eventually.TrueAsync(() => dialer.Switch.ConnectionsOf(target.PeerId).Count == 0 && target.Switch.ConnectionsOf(dialer.PeerId).Count == 0);
+        await Eventually.TrueAsync(() => dialer.Switch.GetConnections(target.PeerId).Count == 0 && target.Switch.GetConnections(dialer.PeerId).Count == 0);
     }
 
     [ThoroughTheory]
@@ -140,7 +140,7 @@ public class RelayInteropTests(JsPartner js)
         await using var target = await RelayPeer.StartAsync();
         await using var dialer = await RelayPeer.StartAsync();
         await dialer.Switch.DialAsync(await target.ListenAtAsync(relay.Addresses[0]));
-        await Eventually.TrueAsync(() => dialer.Switch.ConnectionsOf(target.PeerId).Count == 0 && target.Switch.ConnectionsOf(dialer.PeerId).Count == 0);
+        await Eventually.TrueAsync(() => dialer.Switch.GetConnections(target.PeerId).Count == 0 && target.Switch.GetConnections(dialer.PeerId).Count == 0);
     }
 
     [ThoroughTheory]
@@ -199,7 +199,7 @@ public class RelayInteropTests(JsPartner js)
 
     private static async Task ExchangeAsync(TestSwitch us, JsPeer peer)
     {
-        await Eventually.TrueAsync(() => us.Switch.ConnectionsOf(peer.PeerId).Count > 0);
+        await Eventually.TrueAsync(() => us.Switch.GetConnections(peer.PeerId).Count > 0);
         var data = Bytes(10_000);
         Assert.Equal(data, await us.EchoLimitedAsync(peer.PeerId, data));
         Assert.Equal(data, await peer.EchoAsync(us.PeerId, data));

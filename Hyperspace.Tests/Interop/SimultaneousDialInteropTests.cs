@@ -22,7 +22,7 @@ public class SimultaneousDialInteropTests(JsPartner js)
             await us.UntilNewsAsync(news => news.Count(n => n == $"identified {peer.PeerId}") == round);
             Assert.Equal([peer.PeerId], us.Switch.ConnectedPeers);
             Assert.Equal([us.PeerId.ToString()], JsPeer.Strings(await peer.CallAsync("peers"), "peers"));
-            crossed += us.Switch.ConnectionsOf(peer.PeerId).Count > 1 ? 1 : 0;
+            crossed += us.Switch.GetConnections(peer.PeerId).Count > 1 ? 1 : 0;
 
             Assert.InRange(await us.Ping.PingAsync(peer.PeerId), TimeSpan.Zero, TestSwitch.Timeout);
             Assert.InRange(await peer.PingAsync(us.PeerId), TimeSpan.Zero, TestSwitch.Timeout);

@@ -24,7 +24,7 @@ public class WebSocketInteropTests(JsPartner js)
         await using var gossip = new GossipSubService(us.Switch, us.Keys, new GossipSubOptions());
         Assert.Equal(weDial ? peer.PeerId : us.PeerId, weDial ? await us.Switch.DialAsync(peer.Addresses[0]) : await peer.DialAsync(us.Address));
         await us.UntilIdentifiedAsync(peer.PeerId);
-        var connection = Assert.Single(us.Switch.ConnectionsOf(peer.PeerId));
+        var connection = Assert.Single(us.Switch.GetConnections(peer.PeerId));
         Assert.Equal(!weDial, connection.Inbound);
         Assert.Equal("ws", connection.RemoteAddress.Components[^1].Protocol);
         Assert.Contains("js-libp2p", us.Switch.Find(peer.PeerId)!.AgentVersion, StringComparison.Ordinal);

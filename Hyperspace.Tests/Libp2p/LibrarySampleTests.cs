@@ -76,7 +76,7 @@ public class LibrarySampleTests
             console.WriteLine($"bob answers: {Encoding.UTF8.GetString(answer, 0, await stream.ReadAsync(answer))}");
         }
 
-        while (aliceGossip.SubscribersOf("news").Count == 0)
+        while (aliceGossip.GetSubscribers("news").Count == 0)
         {
             await Task.Delay(10);
         }

@@ -15,7 +15,7 @@ public class GossipSimulationTests
     {
         var parameters = new GossipSubParameters { FloodPublish = floodPublish };
         var network = Joined(seed, parameters);
-        Assert.All(network.HonestNodes, n => Assert.InRange(n.Router.MeshOf(GossipSimulation.Topic).Count, parameters.Dlo, parameters.Dhi));
+        Assert.All(network.HonestNodes, n => Assert.InRange(n.Router.GetMesh(GossipSimulation.Topic).Count, parameters.Dlo, parameters.Dhi));
         AssertAllArrived(network, Publish(network, 100));
     }
 
@@ -25,9 +25,9 @@ public class GossipSimulationTests
         var network = Joined(3);
         foreach (var a in network.HonestNodes)
         {
-            foreach (var b in a.Router.MeshOf(GossipSimulation.Topic))
+            foreach (var b in a.Router.GetMesh(GossipSimulation.Topic))
             {
-                Assert.Contains(a.Id, network.HonestNodes.Single(n => n.Id == b).Router.MeshOf(GossipSimulation.Topic));
+                Assert.Contains(a.Id, network.HonestNodes.Single(n => n.Id == b).Router.GetMesh(GossipSimulation.Topic));
             }
         }
     }

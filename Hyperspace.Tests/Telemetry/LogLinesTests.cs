@@ -102,7 +102,7 @@ public class LogLinesTests
     public void Suppressed_messages_are_counted_and_reported_with_the_next_line()
     {
         var time = new FakeTimeProvider();
-        var pace = new LogPace(time, burst: 2, TimeSpan.FromSeconds(10));
+        var pace = new LogRateLimiter(time, burst: 2, TimeSpan.FromSeconds(10));
         Assert.Equal([true, true, false, false], Enumerable.Range(0, 4).Select(i => pace.TryTake(out var _)));
         time.Advance(TimeSpan.FromSeconds(10));
         Assert.True(pace.TryTake(out var more));

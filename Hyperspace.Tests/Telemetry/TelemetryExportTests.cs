@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Telemetry;
 public sealed class TelemetryExportTests : IAsyncLifetime
 {
     private const string TraceId = "0af7651916cd43dd8448eb211c80319c";
-    private const int Flood = 2 * TraceRate.Burst;
+    private const int Flood = 2 * TraceRateLimiter.Burst;
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-export-");
     private OtlpCollector _collector = null!;
 
@@ -37,7 +37,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
     }
 
     [ThoroughTheory]
-    [InlineData("", TraceRate.Burst)]
+    [InlineData("", TraceRateLimiter.Burst)]
     [InlineData("parentbased_always_on", Flood)]
     public async Task Traces_are_rate_limited_by_default_but_a_trace_sampled_by_the_agent_is_always_recorded(string sampler, int recorded)
     {
@@ -52,7 +52,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
             await BeginAsync(peer, Recorded);
         }
 
-        var more = (int)(clock.Elapsed / TraceRate.Interval) * TraceRate.PerInterval;
+        var more = (int)(clock.Elapsed / TraceRateLimiter.Interval) * TraceRateLimiter.PerInterval;
         Assert.InRange(_collector.Spans.Count(span => span.Name == "node.info"), recorded, recorded + more);
         Assert.Contains(_collector.Spans, span => span.TraceId == TraceId);
     }

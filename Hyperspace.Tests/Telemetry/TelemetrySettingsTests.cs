@@ -52,14 +52,14 @@ public class TelemetrySettingsTests
     [Fact]
     public void Strangers_and_outgoing_requests_do_not_consume_the_trace_quota_of_agents()
     {
-        var sampler = new RateLimitingSampler(new TraceRate(new FakeTimeProvider()));
-        Assert.Equal(2 * TraceRate.Burst, Recorded(ActivityKind.Server, TraceContext.OfStranger));
+        var sampler = new RateLimitingSampler(new TraceRateLimiter(new FakeTimeProvider()));
+        Assert.Equal(2 * TraceRateLimiter.Burst, Recorded(ActivityKind.Server, TraceContext.StrangerCallTags));
         Assert.Equal(0, Recorded(ActivityKind.Client, null));
-        Assert.Equal(TraceRate.Burst, Recorded(ActivityKind.Server, null));
+        Assert.Equal(TraceRateLimiter.Burst, Recorded(ActivityKind.Server, null));
 
         int Recorded(ActivityKind kind, IEnumerable<KeyValuePair<string, object?>>? tags) =>
             Enumerable
-                .Range(0, 2 * TraceRate.Burst)
+                .Range(0, 2 * TraceRateLimiter.Burst)
                 .Count(_ => sampler.ShouldSample(new SamplingParameters(default, default, "call", kind, tags)).Decision != SamplingDecision.Drop);
     }
 
@@ -67,12 +67,12 @@ public class TelemetrySettingsTests
     public void Trace_quota_refills_over_time_up_to_the_burst_size()
     {
         var time = new FakeTimeProvider();
-        var rate = new TraceRate(time);
-        foreach (var (intervals, room) in ((double, int)[])[(0, TraceRate.Burst), (0.5, 0), (0.5, TraceRate.PerInterval), (10_000, TraceRate.Burst)])
+        var rate = new TraceRateLimiter(time);
+        foreach (var (intervals, room) in ((double, int)[])[(0, TraceRateLimiter.Burst), (0.5, 0), (0.5, TraceRateLimiter.PerInterval), (10_000, TraceRateLimiter.Burst)])
         {
-            time.Advance(intervals * TraceRate.Interval);
-            Assert.Equal(room > 0, rate.HasRoom);
-            Assert.Equal(room, Enumerable.Range(0, 2 * TraceRate.Burst).Count(_ => rate.TryTake()));
+            time.Advance(intervals * TraceRateLimiter.Interval);
+            Assert.Equal(room > 0, rate.HasTokens);
+            Assert.Equal(room, Enumerable.Range(0, 2 * TraceRateLimiter.Burst).Count(_ => rate.TryTake()));
         }
     }
 
@@ -82,18 +82,18 @@ public class TelemetrySettingsTests
         const string Sampled = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
         var (time, flooder, other) = (new FakeTimeProvider(), KeyPair.Generate().PeerId, KeyPair.Generate().PeerId);
         var budget = new TraceBudget(time);
-        var flags = Enumerable.Range(0, RpcLimits.TracesPerMinuteAndPeer + 1).Select(_ => budget.ParentOf(flooder, Sampled)).ToList();
+        var flags = Enumerable.Range(0, RpcLimits.TracesPerMinutePerPeer + 1).Select(_ => budget.GetParentContext(flooder, Sampled)).ToList();
         Assert.All(flags, parent => Assert.Equal("0af7651916cd43dd8448eb211c80319c", parent.TraceId.ToHexString()));
         Assert.Equal(ActivityTraceFlags.Recorded, flags[^2].TraceFlags);
         Assert.Equal(ActivityTraceFlags.None, flags[^1].TraceFlags);
 
         // A caller that sends a missing or invalid trace context can start new traces up to the same limit.
-        Assert.All(Enumerable.Range(0, RpcLimits.TracesPerMinuteAndPeer), _ => Assert.Equal(default, budget.ParentOf(flooder, "")));
-        Assert.NotEqual(default, budget.ParentOf(flooder, ""));
-        Assert.Equal(default, budget.ParentOf(other, "nonsense"));
-        Assert.Equal(ActivityTraceFlags.None, budget.ParentOf(other, Sampled[..^1] + "0").TraceFlags);
+        Assert.All(Enumerable.Range(0, RpcLimits.TracesPerMinutePerPeer), _ => Assert.Equal(default, budget.GetParentContext(flooder, "")));
+        Assert.NotEqual(default, budget.GetParentContext(flooder, ""));
+        Assert.Equal(default, budget.GetParentContext(other, "nonsense"));
+        Assert.Equal(ActivityTraceFlags.None, budget.GetParentContext(other, Sampled[..^1] + "0").TraceFlags);
         time.Advance(TimeSpan.FromMinutes(1));
-        Assert.Equal(ActivityTraceFlags.Recorded, budget.ParentOf(flooder, Sampled).TraceFlags);
+        Assert.Equal(ActivityTraceFlags.Recorded, budget.GetParentContext(flooder, Sampled).TraceFlags);
     }
 
     private static (bool, bool, bool) Leaving(TelemetrySettings read) => (read.Traces is not null, read.Metrics is not null, read.Logs is not null);

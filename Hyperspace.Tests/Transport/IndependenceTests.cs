@@ -44,7 +44,7 @@ public class IndependenceTests : PatientTestKit
         await using var stream = await here.Switch.OpenStreamAsync(there.PeerId, [TestSwitch.Echo]);
         await EchoAsync(stream, [1]);
         var call = rpc.CallUnaryAsync(there.PeerId, "slow", new byte[] { 5 }, Timeout);
-        await Eventually.TrueAsync(() => pubSubThere.SubscribersOf("topic").Count == 1);
+        await Eventually.TrueAsync(() => pubSubThere.GetSubscribers("topic").Count == 1);
 
         var killed = await Sys.ActorSelection($"/user/{victim}/*").ResolveOne(Timeout);
         Sys.EventStream.Subscribe(TestActor, typeof(Error));

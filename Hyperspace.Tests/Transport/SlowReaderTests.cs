@@ -92,7 +92,7 @@ public class SlowReaderTests : PatientTestKit
         await using var speaking = await deaf.Switch.OpenStreamAsync(publisher.PeerId, ["/meshsub/1.1.0"]);
         byte[] subscribe = [0x0a, 0x09, 0x08, 0x01, 0x12, 0x05, .. "topic"u8];
         await speaking.WriteMessageAsync(subscribe);
-        await Eventually.TrueAsync(() => pubSub.SubscribersOf("topic").Count == 2);
+        await Eventually.TrueAsync(() => pubSub.GetSubscribers("topic").Count == 2);
         var data = new byte[Size];
         var before = Memory();
 
@@ -125,7 +125,7 @@ public class SlowReaderTests : PatientTestKit
         var sleeper = Sys.ActorOf(Props.Create(() => new Subscriber(gossip, blocked, wake)).WithDispatcher("akka.actor.default-blocking-io-dispatcher"));
         Sys.ActorOf(Props.Create(() => new Subscriber(gossip, reading, null)));
         await here.Switch.DialAsync(there.Address);
-        await Eventually.TrueAsync(() => speaking.SubscribersOf("topic").Count == 1);
+        await Eventually.TrueAsync(() => speaking.GetSubscribers("topic").Count == 1);
 
         for (var i = 0; i < Messages; i++)
         {

@@ -107,7 +107,7 @@ internal static class Announcements
     /// <summary>Returns the address range of the first public address, or null if no address is public.</summary>
     public static string? RangeOf(IReadOnlyList<Multiaddr> addresses) =>
         addresses
-            .Select(address => IPAddress.TryParse(address.ValueOf("ip4") ?? address.ValueOf("ip6"), out var ip) ? RingMember.RangeOf(ip) : null)
+            .Select(address => IPAddress.TryParse(address.GetValue("ip4") ?? address.GetValue("ip6"), out var ip) ? RingMember.RangeOf(ip) : null)
             .FirstOrDefault(range => range is not null);
 
     private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out HolderAnnouncement? announcement)

@@ -200,7 +200,7 @@ internal sealed partial class MemoryHolderActor : HandlerActor, IWithTimers
     private void OnRefresh()
     {
         var now = _services.Time.GetUtcNow();
-        _table = _table.Refreshed(_services.Network.ConnectedPeers, now, _services.Options.MaxAbsence, _services.Network.RemoteIpsOf);
+        _table = _table.Refreshed(_services.Network.ConnectedPeers, now, _services.Options.MaxAbsence, _services.Network.GetRemoteIps);
         _uptimes = _uptimes.Watched(_services.Self, [.. _table.Holders.Keys], now, _services.Options.MaxAbsence);
         if (now - _saved > SaveInterval)
         {

@@ -52,5 +52,5 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
     private IEnumerable<DescribedCapability> Described() => peer.Options.Profile != PeerProfile.Full ? [] : catalog.State.Described.Values;
 
     private static IEnumerable<Multiaddr> Dialable(IEnumerable<Multiaddr> addresses) =>
-        addresses.Where(a => a.ValueOf("ip4") != "0.0.0.0" && a.ValueOf("ip6") != "::");
+        addresses.Where(a => a.GetValue("ip4") != "0.0.0.0" && a.GetValue("ip6") != "::");
 }

@@ -12,9 +12,9 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal sealed partial class CallLog(ILogger logger, TimeProvider time)
 {
     private const int MaxError = 300;
-    private readonly LogPace _sold = new(time, burst: 20, TimeSpan.FromSeconds(10));
-    private readonly LogPace _failed = new(time, burst: 20, TimeSpan.FromSeconds(10));
-    private readonly LogPace _called = new(time, burst: 20, TimeSpan.FromSeconds(10));
+    private readonly LogRateLimiter _sold = new(time, burst: 20, TimeSpan.FromSeconds(10));
+    private readonly LogRateLimiter _failed = new(time, burst: 20, TimeSpan.FromSeconds(10));
+    private readonly LogRateLimiter _called = new(time, burst: 20, TimeSpan.FromSeconds(10));
 
     /// <summary>Logs a call that this peer served for an external caller.</summary>
     /// <param name="tool">The tool's name.</param>

@@ -27,7 +27,7 @@ internal sealed class DhtLookup
             RpcTimeout = o.RpcTimeout,
             QueryTimeout = o.QueryTimeout,
         };
-        _query = new KademliaQuery(DhtKey.Of(key.Span), from.Id, limits, network.Time.GetUtcNow());
+        _query = new KademliaQuery(DhtKey.From(key.Span), from.Id, limits, network.Time.GetUtcNow());
     }
 
     /// <summary>A callback that is invoked for every effect of the query.</summary>
@@ -57,7 +57,7 @@ internal sealed class DhtLookup
     public void Start()
     {
         _network.Time.Schedule((long)_network.Options.QueryTimeout.TotalMilliseconds, Tick);
-        Execute(_query.Start(_from.Server.Table.Closest(DhtKey.Of(_key.Span), _network.Options.K), _network.Time.GetUtcNow()));
+        Execute(_query.Start(_from.Server.Table.GetClosest(DhtKey.From(_key.Span), _network.Options.K), _network.Time.GetUtcNow()));
     }
 
     private void Execute(IReadOnlyList<QueryEffect> effects)
@@ -67,13 +67,13 @@ internal sealed class DhtLookup
             OnEffect?.Invoke(effect);
             switch (effect)
             {
-                case QueryEffect.Ask(var peer):
+                case QueryEffect.SendRequest(var peer):
                     SendRequest(peer);
                     break;
-                case QueryEffect.GiveUp(var peer) when !_query.IsFinished:
+                case QueryEffect.CancelRequest(var peer) when !_query.IsFinished:
                     // // An offline peer cannot be dialed, so it is removed. A lost packet only counts as a failure, and several failures are needed for
                     // removal.
-                    _from.Server.Table = _network.Find(peer) is { IsOnline: true } ? _from.Server.Table.Failed(peer) : _from.Server.Table.Removed(peer);
+                    _from.Server.Table = _network.Find(peer) is { IsOnline: true } ? _from.Server.Table.MarkFailed(peer) : _from.Server.Table.Remove(peer);
                     break;
                 case QueryEffect.Finished:
                     IsCompleted = true;
@@ -86,15 +86,15 @@ internal sealed class DhtLookup
 
     private void SendRequest(PeerId peer)
     {
-        var target = DhtKey.Of(_key.Span);
+        var target = DhtKey.From(_key.Span);
         _network.Time.Schedule((long)_network.Options.RpcTimeout.TotalMilliseconds, Tick);
         _network.Send(
             _from,
             peer,
             remote =>
                 (
-                    Closer: remote.FakeResponder?.Invoke(target) ?? [.. remote.Server.Closer(target, _from.Id).Take(_network.Options.K)],
-                    HasValue: IsValueLookup && remote.FakeResponder is null && remote.Server.Held(_key.Span, _network.Time.GetUtcNow()) is not null
+                    Closer: remote.FakeResponder?.Invoke(target) ?? [.. remote.Server.GetCloserPeers(target, _from.Id).Take(_network.Options.K)],
+                    HasValue: IsValueLookup && remote.FakeResponder is null && remote.Server.GetStoredRecord(_key.Span, _network.Time.GetUtcNow()) is not null
                 ),
             reply =>
             {
@@ -109,11 +109,11 @@ internal sealed class DhtLookup
                     FirstValueMs ??= _network.Time.Now - _startedAt;
                     if (_values++ == 0)
                     {
-                        _network.Time.Schedule((long)_network.Options.Timeout.TotalMilliseconds, () => Handle(new QueryEvent.Stop()));
+                        _network.Time.Schedule((long)_network.Options.ResultGracePeriod.TotalMilliseconds, () => Handle(new QueryEvent.Stop()));
                     }
                 }
 
-                Handle(new QueryEvent.Answered(peer, reply.Closer));
+                Handle(new QueryEvent.Responded(peer, reply.Closer));
                 if (_values >= _network.Options.Quorum)
                 {
                     Handle(new QueryEvent.Stop());

@@ -75,7 +75,7 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
             var id = SimulatedPeers.GetId(number);
 
             // // Each peer has its own /16.
-            var group = AddressBlock.Of(new IPAddress([(byte)(20 + (number >> 8)), (byte)number, 1, 1]));
+            var group = AddressBlock.From(new IPAddress([(byte)(20 + (number >> 8)), (byte)number, 1, 1]));
             var node = new DhtNode(number, id, CreateServer(id), group);
             var known = number == 0 ? null : PickRandomNode();
             _nodes.Add(node);
@@ -120,8 +120,8 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
     /// <summary>Returns the online peers that are closest to a key, regardless of any routing table.</summary>
     public List<PeerId> GetTrueClosest(DhtNode from, ReadOnlyMemory<byte> key)
     {
-        var target = DhtKey.Of(key.Span);
-        return [.. _nodes.Where(n => n.IsOnline && n != from).OrderBy(n => DhtKey.Of(n.Id).DistanceTo(target)).Take(Options.K).Select(n => n.Id)];
+        var target = DhtKey.From(key.Span);
+        return [.. _nodes.Where(n => n.IsOnline && n != from).OrderBy(n => DhtKey.From(n.Id).DistanceTo(target)).Take(Options.K).Select(n => n.Id)];
     }
 
     /// <summary>
@@ -166,7 +166,7 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
     public void MarkSeen(DhtNode node, DhtNode other)
     {
         var now = Time.GetUtcNow();
-        (node.Server.Table, _, var questionable) = node.Server.Table.Seen(other.Id, other.Group, now);
+        (node.Server.Table, _, var questionable) = node.Server.Table.MarkSeen(other.Id, other.Group, now);
         if (questionable is not null && now - questionable.LastSeen >= Options.QuestionableAfter)
         {
             var hasResponded = false;
@@ -181,7 +181,7 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
                 }
             );
             Time.Schedule((long)Options.RpcTimeout.TotalMilliseconds, () =>
-                node.Server.Table = hasResponded ? node.Server.Table : node.Server.Table.Removed(questionable.Peer)
+                node.Server.Table = hasResponded ? node.Server.Table : node.Server.Table.Remove(questionable.Peer)
             );
         }
     }

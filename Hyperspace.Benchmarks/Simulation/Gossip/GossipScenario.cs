@@ -123,7 +123,7 @@ internal sealed record GossipScenario
             Duplicates = all.Delivered == 0 ? 0 : (double)traffic.Duplicates / all.Delivered,
             BytesPerPeer = (double)traffic.Bytes / Peers,
             ControlBytesPerPeer = (double)traffic.ControlBytes / Peers,
-            MeshDegree = simulation.HonestNodes.Select(static n => n.Router.MeshOf(GossipSimulation.Topic).Count).DefaultIfEmpty().Average(),
+            MeshDegree = simulation.HonestNodes.Select(static n => n.Router.GetMesh(GossipSimulation.Topic).Count).DefaultIfEmpty().Average(),
             AttackersInMeshes = GetAttackerMeshShare(simulation),
             AttackerScore = GetMeanAttackerScore(simulation),
             VirtualSeconds = (simulation.Now - startedAt) / 1000.0,
@@ -193,14 +193,14 @@ internal sealed record GossipScenario
     private static double? GetAttackerMeshShare(GossipSimulation simulation)
     {
         var attackers = simulation.Nodes.Where(static n => n.IsOnline && !n.IsHonest).Select(static n => n.Id).ToHashSet();
-        var slots = simulation.HonestNodes.SelectMany(static n => n.Router.MeshOf(GossipSimulation.Topic)).ToList();
+        var slots = simulation.HonestNodes.SelectMany(static n => n.Router.GetMesh(GossipSimulation.Topic)).ToList();
         return attackers.Count == 0 || slots.Count == 0 ? null : (double)slots.Count(attackers.Contains) / slots.Count;
     }
 
     private static double? GetMeanAttackerScore(GossipSimulation simulation)
     {
         var scores = simulation
-            .HonestNodes.SelectMany(static n => n.Links.Values.Select(l => l.GetOtherEnd(n)).Where(static o => !o.IsHonest).Select(o => n.Router.ScoreOf(o.Id)))
+            .HonestNodes.SelectMany(static n => n.Links.Values.Select(l => l.GetOtherEnd(n)).Where(static o => !o.IsHonest).Select(o => n.Router.GetScore(o.Id)))
             .ToList();
         return scores.Count == 0 ? null : scores.Average();
     }

@@ -91,7 +91,7 @@ internal class RouterNode : GossipNode
                     Network.RecordDelivery(this, effect.Message!, hops);
                     break;
                 case GossipEffectKind.Validate:
-                    Router.Validated(effect.Peer, effect.Message!, Network.Validator!(effect.Message!), Network.Now, effects);
+                    Router.OnValidated(effect.Peer, effect.Message!, Network.Validator!(effect.Message!), Network.Now, effects);
                     break;
                 case GossipEffectKind.Connect:
                     if (Network.Nodes.Find(n => n.Id == effect.Peer) is { } introduced)

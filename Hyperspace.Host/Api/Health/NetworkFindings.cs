@@ -43,21 +43,21 @@ internal static class NetworkFindings
     /// <param name="isIsolated">Whether the peer has no other connections.</param>
     public static Finding CheckBootstrap(Multiaddr address, DialFailure failure, bool isIsolated)
     {
-        var port = address.ValueOf("tcp") ?? "?";
+        var port = address.GetValue("tcp") ?? "?";
         var isApi = port == PeerOptions.DefaultApiPort.ToString(CultureInfo.InvariantCulture);
         var portRemedy = isApi
             ? $"{port} is the default port of the local API. "
                 + $"Use the address shown under 'listen' by 'hyperspace status' on that peer, usually with port {PeerOptions.DefaultPort}."
             : $"Use the port shown under 'listen' by 'hyperspace status' on that peer (default: {PeerOptions.DefaultPort}).";
-        var (reason, remedy) = failure.Problem switch
+        var (reason, remedy) = failure.Kind switch
         {
-            DialProblem.NobodyListens => ($"nothing is listening on port {port}", isApi ? portRemedy : $"Start that peer if it is not running. {portRemedy}"),
-            DialProblem.NoLibp2p => ($"the service on port {port} is not a libp2p peer", portRemedy),
-            DialProblem.NoAnswer => ("the host does not respond", $"Check that the machine is running and that its firewall and router allow inbound TCP port {port}."),
-            DialProblem.UnknownName => ("the host name does not resolve", "Correct the host name, or check this machine's DNS configuration."),
-            DialProblem.AnotherPeer => (
-                $"a different peer ({failure.Answered}) is listening at that address",
-                $"Ask the operator whether the peer ID has changed, for example after a reinstall. If so, use /p2p/{failure.Answered} in the address."
+            DialFailureKind.ConnectionRefused => ($"nothing is listening on port {port}", isApi ? portRemedy : $"Start that peer if it is not running. {portRemedy}"),
+            DialFailureKind.NotLibp2p => ($"the service on port {port} is not a libp2p peer", portRemedy),
+            DialFailureKind.TimedOut => ("the host does not respond", $"Check that the machine is running and that its firewall and router allow inbound TCP port {port}."),
+            DialFailureKind.HostNotFound => ("the host name does not resolve", "Correct the host name, or check this machine's DNS configuration."),
+            DialFailureKind.PeerIdMismatch => (
+                $"a different peer ({failure.ActualPeer}) is listening at that address",
+                $"Ask the operator whether the peer ID has changed, for example after a reinstall. If so, use /p2p/{failure.ActualPeer} in the address."
             ),
             _ => (failure.Reason.TrimEnd('.'), "Use the address shown under 'listen' by 'hyperspace status' on that peer."),
         };
@@ -113,7 +113,7 @@ internal static class NetworkFindings
             return null;
         }
 
-        var port = listening.Select(a => a.ValueOf("tcp")).FirstOrDefault(p => p is not null);
+        var port = listening.Select(a => a.GetValue("tcp")).FirstOrDefault(p => p is not null);
         const string Problem = "Other peers cannot dial this peer because it is behind a NAT or firewall";
         return options.Relays.Count == 0
             ? Findings.Warning(

@@ -33,7 +33,7 @@ internal sealed class PeerDiagnosis(
         var parts = health.CheckAsync();
         var servers = CheckMcpServersAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options, identity.Wallet.Address, cancellationToken);
-        var (clocks, reach) = (network.ClockDifferences(), autoNat.State.Verdict);
+        var (clocks, reach) = (network.GetClockSkews(), autoNat.State.Verdict);
         var failing = (await parts).Parts!.Where(component => component.Value.Reason is not null && !SeparatelyChecked.Contains(component.Key)).ToList();
         var isJournalDown = failing.Exists(component => component.Key is "journal" or "payments");
         string[] alwaysChecked = ["parts", "disk", "permission", "bootstrap", "mcp"];
@@ -50,7 +50,7 @@ internal sealed class PeerDiagnosis(
                 DirectoryFindings.CheckWritable(options.DataDirectory),
                 .. failing.Select(component => ToFinding(component, isJournalDown)),
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),
-                .. NetworkFindings.CheckBootstrap(options, identity.PeerId, network.ConnectedPeers, network.LastFailureOf),
+                .. NetworkFindings.CheckBootstrap(options, identity.PeerId, network.ConnectedPeers, network.GetLastDialFailure),
                 NetworkFindings.CheckReachability(options, reach, network.ListenAddresses),
                 .. await servers,
                 .. await chains,

@@ -23,8 +23,8 @@ internal static class PortFindings
 
     /// <summary>Returns a finding if a listen address cannot be bound. Returns null if the port is free or the address is not a local TCP port.</summary>
     public static Finding? CheckListenAddress(Multiaddr address) =>
-        (address.ValueOf("ip4") ?? address.ValueOf("ip6")) is { } ip
-        && int.TryParse(address.ValueOf("tcp"), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+        (address.GetValue("ip4") ?? address.GetValue("ip6")) is { } ip
+        && int.TryParse(address.GetValue("tcp"), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
         && port != 0
         && GetBindError(IPAddress.Parse(ip), port) is { } error
             ? Findings.Broken("ports", $"Cannot listen on {address}: {error.Problem}.", $"{error.Remedy} the peer with a different --listen address.")

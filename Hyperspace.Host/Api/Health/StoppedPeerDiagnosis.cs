@@ -122,21 +122,21 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         var connected = network.ConnectedPeers;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(ClockTimeout);
-        while (network.ClockDifferences().Count < connected.Count && !timeout.IsCancellationRequested)
+        while (network.GetClockSkews().Count < connected.Count && !timeout.IsCancellationRequested)
         {
             await Task.Delay(PollInterval, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         _checked.AddRange([
-            .. network.ClockDifferences().Count == 0 ? [] : (string[])["clock"],
+            .. network.GetClockSkews().Count == 0 ? [] : (string[])["clock"],
             .. options.Bootstrap.Count == 0 ? [] : (string[])["bootstrap"],
         ]);
 
         // Having no bootstrap peers is not reported here, because the peer may have saved addresses from earlier runs.
         return
         [
-            NetworkFindings.CheckClockSkew([.. network.ClockDifferences().Values]),
-            .. options.Bootstrap.Count == 0 ? [] : NetworkFindings.CheckBootstrap(options, null, connected, network.LastFailureOf),
+            NetworkFindings.CheckClockSkew([.. network.GetClockSkews().Values]),
+            .. options.Bootstrap.Count == 0 ? [] : NetworkFindings.CheckBootstrap(options, null, connected, network.GetLastDialFailure),
         ];
     }
 

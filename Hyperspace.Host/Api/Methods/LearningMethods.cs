@@ -130,7 +130,7 @@ internal static class LearningMethods
     private static IReadOnlyList<Dto.KnownTaskType> ListTaskTypes(Dto.LearningTaskTypes request, IPubSub gossip)
     {
         var localTopics = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);
-        var remoteTopics = gossip.TopicsOfPeers(Topics.TrajectoriesPrefix);
+        var remoteTopics = gossip.GetRemoteTopics(Topics.TrajectoriesPrefix);
         return
         [
             .. localTopics.Union(remoteTopics.Keys)

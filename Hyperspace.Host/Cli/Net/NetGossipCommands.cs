@@ -52,7 +52,7 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
     public NetReply DescribeTopic(NetRequest request)
     {
         var topic = NetCommandDispatcher.Require(request.Topic, "topic");
-        return new TopicReply([.. pubSub.MeshOf(topic).Select(p => p.ToString())], [.. pubSub.SubscribersOf(topic).Select(p => p.ToString())]);
+        return new TopicReply([.. pubSub.GetMesh(topic).Select(p => p.ToString())], [.. pubSub.GetSubscribers(topic).Select(p => p.ToString())]);
     }
 
     /// <summary>Returns the statistics of a quiet subscription since it started or was last reset.</summary>
@@ -67,7 +67,7 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
     }
 
     public NetReply GetScores(NetRequest request, IEnumerable<PeerId> connected) =>
-        new ScoreReply([.. (request.Peer is null ? connected : [NetCommandDispatcher.RequirePeerId(request)]).Select(p => new ScoreLine(p.ToString(), pubSub.ScoreOf(p)))]);
+        new ScoreReply([.. (request.Peer is null ? connected : [NetCommandDispatcher.RequirePeerId(request)]).Select(p => new ScoreLine(p.ToString(), pubSub.GetScore(p)))]);
 
     public async Task<NetReply> PublishAsync(NetRequest request, CancellationToken cancellationToken)
     {
@@ -76,7 +76,7 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         if (request.DataBase64 is not null || request.Data is not null)
         {
             var id = await pubSub.PublishAsync(topic, request.DataBase64 ?? Encoding.UTF8.GetBytes(request.Data!), cancellationToken);
-            return new PublishReply(1, Stopwatch.GetElapsedTime(start).TotalMilliseconds, pubSub.SubscribersOf(topic).Count, Convert.ToBase64String(id.Span));
+            return new PublishReply(1, Stopwatch.GetElapsedTime(start).TotalMilliseconds, pubSub.GetSubscribers(topic).Count, Convert.ToBase64String(id.Span));
         }
 
         var size = NetCommandDispatcher.RequireInRange(request.Size ?? throw new NetRequestException("data: one of data, dataBase64 or size is required."), "size", 0, 0, 1 << 20);
@@ -87,7 +87,7 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         }
 
         await PublishManyAsync(topic, size, count, request.Rate, cancellationToken);
-        return new PublishReply(count, Stopwatch.GetElapsedTime(start).TotalMilliseconds, pubSub.SubscribersOf(topic).Count, null);
+        return new PublishReply(count, Stopwatch.GetElapsedTime(start).TotalMilliseconds, pubSub.GetSubscribers(topic).Count, null);
     }
 
     public void Dispose()

@@ -30,7 +30,7 @@ internal sealed class NetPeer : IAsyncDisposable
             {
                 ProtocolId = options.DhtProtocol,
                 Mode = options.DhtMode,
-                OtherNamespaces = new PermissiveRecordValidator(),
+                DefaultValidator = new PermissiveRecordValidator(),
             }
         );
     }

@@ -191,7 +191,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         {
             reply = new FailureReply(_stop.IsCancellationRequested ? "The peer is shutting down." : $"{request.Cmd} timed out. Increase timeoutMs.");
         }
-        catch (Exception e) when (e is NetRequestException or IOException or FormatException or ArgumentException or UnfitMessageException)
+        catch (Exception e) when (e is NetRequestException or IOException or FormatException or ArgumentException or PublishRejectedException)
         {
             reply = new FailureReply(e.Message);
         }

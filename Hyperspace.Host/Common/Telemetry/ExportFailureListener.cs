@@ -9,7 +9,7 @@ namespace Hyperspace.Host.Common.Telemetry;
 internal sealed partial class ExportFailureListener(ILogger<ExportFailureListener> logger, TimeProvider time) : EventListener
 {
     private const string Exporter = "OpenTelemetry-Exporter-OpenTelemetryProtocol";
-    private readonly LogPace _throttle = new(time, burst: 1, TimeSpan.FromMinutes(1));
+    private readonly LogRateLimiter _throttle = new(time, burst: 1, TimeSpan.FromMinutes(1));
 
     protected override void OnEventSourceCreated(EventSource eventSource)
     {

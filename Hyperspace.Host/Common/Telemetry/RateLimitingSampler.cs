@@ -8,8 +8,8 @@ namespace Hyperspace.Host.Common.Telemetry;
 /// Samples traces that start in this process, up to a rate limit. An outgoing request never starts a trace, because it belongs to an unsampled call or to
 /// background work.
 /// </summary>
-internal sealed class RateLimitingSampler(TraceRate rate) : Sampler
+internal sealed class RateLimitingSampler(TraceRateLimiter rate) : Sampler
 {
     public override SamplingResult ShouldSample(in SamplingParameters samplingParameters) =>
-        new(samplingParameters.Kind != ActivityKind.Client && (samplingParameters.Tags?.Contains(TraceContext.OfStranger[0]) == true || rate.TryTake()));
+        new(samplingParameters.Kind != ActivityKind.Client && (samplingParameters.Tags?.Contains(TraceContext.StrangerCallTags[0]) == true || rate.TryTake()));
 }

@@ -16,7 +16,7 @@ internal static class RequestTraces
     public const string Name = "Hyperspace.Http";
 
     private static readonly ActivitySource Activities = new(Name);
-    private static readonly TraceRate PublicTraceRate = new(TimeProvider.System);
+    private static readonly TraceRateLimiter PublicTraceRate = new(TimeProvider.System);
 
     /// <summary>
     /// Traces requests to the local API, where the caller's sampling decision applies. Health and metrics probes are not traced because they are repetitive.
@@ -25,7 +25,7 @@ internal static class RequestTraces
     {
         var parent = GetParentContext(context.Request);
         var isProbe = context.Request.Path.Value is "/healthz" or "/readyz" or MetricsEndpoint.Path;
-        return !isProbe && (parent != default || TraceContext.MayBegin(Activities)) ? ServeTracedAsync(context, next, parent, tags: null) : next(context);
+        return !isProbe && (parent != default || TraceContext.CanStartTrace(Activities)) ? ServeTracedAsync(context, next, parent, tags: null) : next(context);
     }
 
     /// <summary>Traces requests to a public port at a limited rate, regardless of how many requests untrusted clients mark as sampled.</summary>
@@ -33,7 +33,7 @@ internal static class RequestTraces
     {
         var parent = GetParentContext(context.Request);
         return (parent != default || Activities.HasListeners()) && PublicTraceRate.TryTake()
-            ? ServeTracedAsync(context, next, parent, TraceContext.OfStranger)
+            ? ServeTracedAsync(context, next, parent, TraceContext.StrangerCallTags)
             : next(context);
     }
 

@@ -35,7 +35,7 @@ internal static class TelemetryExport
                 traces.AddOtlpExporter(exporter => Configure(exporter, spans));
                 if (!settings.HasConfiguredSampler)
                 {
-                    TraceContext.Rate = new TraceRate(TimeProvider.System);
+                    TraceContext.Rate = new TraceRateLimiter(TimeProvider.System);
                     traces.SetSampler(new ParentBasedSampler(new RateLimitingSampler(TraceContext.Rate)));
                 }
             });

@@ -12,7 +12,7 @@ internal sealed class PayRateLimiter(int requestsPerSecond, int maxConcurrentReq
     private readonly ConcurrencyLimiter _concurrencyLimiter = new(new ConcurrencyLimiterOptions { PermitLimit = maxConcurrentRequests, QueueLimit = 0 });
 
     private readonly PartitionedRateLimiter<IPAddress> _addressLimiter = PartitionedRateLimiter.Create<IPAddress, object>(address =>
-        RateLimitPartition.GetTokenBucketLimiter<object>(IpGroup.Of(address), _ => new TokenBucketRateLimiterOptions
+        RateLimitPartition.GetTokenBucketLimiter<object>(IpGroup.From(address), _ => new TokenBucketRateLimiterOptions
         {
             TokenLimit = 10 * requestsPerSecond,
             TokensPerPeriod = requestsPerSecond,

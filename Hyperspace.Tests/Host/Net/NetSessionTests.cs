@@ -96,7 +96,7 @@ public class NetSessionTests
         await using var other = await NetProcess.StartAsync();
         var result = await Cli.RunAsync(null, "net", "--listen", $"{other.Addresses[0].WithoutPeer()}", "--json");
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains(other.Addresses[0].ValueOf("tcp")!, result.Output, StringComparison.Ordinal);
+        Assert.Contains(other.Addresses[0].GetValue("tcp")!, result.Output, StringComparison.Ordinal);
         Assert.Empty(result.Errors);
     }
 

@@ -12,9 +12,9 @@ public class AutoNatLoopbackTests
     private static readonly AutoNatOptions Private = new()
     {
         PrivateNetwork = true,
-        Needed = 2,
+        RequiredVotes = 2,
         RequestsPerMinutePerIp = 100,
-        EagerInterval = TimeSpan.FromMilliseconds(50),
+        RetryInterval = TimeSpan.FromMilliseconds(50),
     };
 
     [Fact]
@@ -37,7 +37,7 @@ public class AutoNatLoopbackTests
         Assert.Equal([Reachability.Public], verdicts);
 
         // The dial-back used a separate connection, which has been closed.
-        await Eventually.TrueAsync(() => requester.Switch.ConnectionsOf(first.PeerId) is [{ Inbound: false }]);
+        await Eventually.TrueAsync(() => requester.Switch.GetConnections(first.PeerId) is [{ Inbound: false }]);
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public class AutoNatLoopbackTests
         {
             _ = new AutoNatServer(server.Switch, Private);
             await requester.Switch.DialAsync(server.Address);
-            Assert.Equal(DialBackStatus.DialError, await client.AskAsync(server.PeerId));
+            Assert.Equal(DialBackStatus.DialError, await client.RequestDialBackAsync(server.PeerId));
         }
 
         Assert.Equal(Reachability.Private, client.State.Verdict);
@@ -74,13 +74,13 @@ public class AutoNatLoopbackTests
         Assert.Equal(DialBackStatus.BadRequest, await AskAsync(requester, server, [5, 1]));
         Assert.Equal(DialBackStatus.BadRequest, await AskAsync(requester, server, [0xff, 0xff, 0xff, 0x7f]));
         Assert.Equal(DialBackStatus.BadRequest, await AskAsync(requester, server, new Message().ToLengthPrefixed()));
-        Assert.Equal(DialBackStatus.BadRequest, await AskAsync(requester, server, AutoNatMessages.Question(server.PeerId, here).ToLengthPrefixed()));
-        Assert.Equal(DialBackStatus.DialRefused, await AskAsync(requester, server, AutoNatMessages.Question(requester.PeerId, []).ToLengthPrefixed()));
+        Assert.Equal(DialBackStatus.BadRequest, await AskAsync(requester, server, AutoNatMessages.CreateRequest(server.PeerId, here).ToLengthPrefixed()));
+        Assert.Equal(DialBackStatus.DialRefused, await AskAsync(requester, server, AutoNatMessages.CreateRequest(requester.PeerId, []).ToLengthPrefixed()));
         Assert.Equal(
             DialBackStatus.DialRefused,
-            await AskAsync(requester, server, AutoNatMessages.Question(requester.PeerId, [Multiaddr.Parse("/ip4/127.0.0.2/tcp/1")]).ToLengthPrefixed())
+            await AskAsync(requester, server, AutoNatMessages.CreateRequest(requester.PeerId, [Multiaddr.Parse("/ip4/127.0.0.2/tcp/1")]).ToLengthPrefixed())
         );
-        var question = AutoNatMessages.Question(requester.PeerId, here).ToLengthPrefixed();
+        var question = AutoNatMessages.CreateRequest(requester.PeerId, here).ToLengthPrefixed();
         Assert.Equal(DialBackStatus.Ok, await AskAsync(requester, server, question));
         Assert.Equal(DialBackStatus.Ok, await AskAsync(requester, server, question));
         Assert.Equal(DialBackStatus.DialRefused, await AskAsync(requester, server, question));
@@ -95,7 +95,7 @@ public class AutoNatLoopbackTests
         await requester.Switch.DialAsync(server.Address);
         Assert.Equal(
             DialBackStatus.DialRefused,
-            await AskAsync(requester, server, AutoNatMessages.Question(requester.PeerId, requester.Switch.ListenAddresses).ToLengthPrefixed())
+            await AskAsync(requester, server, AutoNatMessages.CreateRequest(requester.PeerId, requester.Switch.ListenAddresses).ToLengthPrefixed())
         );
     }
 
@@ -109,7 +109,7 @@ public class AutoNatLoopbackTests
         await requester.Switch.DialAsync(server.Address);
         Assert.Equal(
             DialBackStatus.DialError,
-            await AskAsync(requester, server, AutoNatMessages.Question(requester.PeerId, other.Switch.ListenAddresses).ToLengthPrefixed())
+            await AskAsync(requester, server, AutoNatMessages.CreateRequest(requester.PeerId, other.Switch.ListenAddresses).ToLengthPrefixed())
         );
     }
 
@@ -118,7 +118,7 @@ public class AutoNatLoopbackTests
     {
         await using var requester = await TestSwitch.StartAsync();
         await using var server = await TestSwitch.StartAsync();
-        await using var client = new AutoNatClient(requester.Switch, Private with { Needed = 1 });
+        await using var client = new AutoNatClient(requester.Switch, Private with { RequiredVotes = 1 });
         await requester.Switch.DialAsync(server.Address);
         foreach (
             var answer in (byte[][])
@@ -131,7 +131,7 @@ public class AutoNatLoopbackTests
         )
         {
             server.Switch.Handle(AutoNatMessages.Protocol, (stream, ct) => stream.WriteAsync(answer, ct).AsTask());
-            await Assert.ThrowsAsync<AutoNatException>(() => client.AskAsync(server.PeerId));
+            await Assert.ThrowsAsync<AutoNatException>(() => client.RequestDialBackAsync(server.PeerId));
         }
 
         Assert.Equal(Reachability.Unknown, client.State.Verdict);

@@ -89,14 +89,14 @@ public class ReachabilityStateTests
         var options = new AutoNatOptions();
         Assert.Equal(
             ["/ip4/8.8.8.8/tcp/4001", "/ip4/8.8.8.8/tcp/4002", "/ip4/8.8.8.8/tcp/4003", "/ip4/8.8.8.8/tcp/4004"],
-            AutoNatMessages.DialBackAddresses(bytes, IPAddress.Parse("8.8.8.8"), options).Select(a => a.ToString())
+            AutoNatMessages.SelectDialBackAddresses(bytes, IPAddress.Parse("8.8.8.8"), options).Select(a => a.ToString())
         );
         Assert.Equal(
             ["/ip6/2606:4700::1/tcp/4001"],
-            AutoNatMessages.DialBackAddresses(bytes, IPAddress.Parse("2606:4700::1"), options).Select(a => a.ToString())
+            AutoNatMessages.SelectDialBackAddresses(bytes, IPAddress.Parse("2606:4700::1"), options).Select(a => a.ToString())
         );
-        Assert.Empty(AutoNatMessages.DialBackAddresses(bytes, IPAddress.Parse("192.168.0.1"), options));
-        Assert.Single(AutoNatMessages.DialBackAddresses(bytes, IPAddress.Parse("192.168.0.1"), options with { PrivateNetwork = true }));
+        Assert.Empty(AutoNatMessages.SelectDialBackAddresses(bytes, IPAddress.Parse("192.168.0.1"), options));
+        Assert.Single(AutoNatMessages.SelectDialBackAddresses(bytes, IPAddress.Parse("192.168.0.1"), options with { PrivateNetwork = true }));
     }
 
     [Fact]
@@ -106,10 +106,10 @@ public class ReachabilityStateTests
         var observed = new[] { IPAddress.Parse("8.8.8.8") };
         Assert.Equal(
             ["/ip4/8.8.8.8/tcp/7421", "/ip6/2606:4700::5/tcp/7421/ws"],
-            AutoNatMessages.Candidates(listening, observed, false).Select(a => a.ToString())
+            AutoNatMessages.GetCandidateAddresses(listening, observed, false).Select(a => a.ToString())
         );
-        Assert.Equal(3, AutoNatMessages.Candidates(listening, observed, true).Count);
-        Assert.Empty(AutoNatMessages.Candidates([], observed, false));
+        Assert.Equal(3, AutoNatMessages.GetCandidateAddresses(listening, observed, true).Count);
+        Assert.Empty(AutoNatMessages.GetCandidateAddresses([], observed, false));
     }
 
     private static ReachabilityState New() => new(4, TimeSpan.FromHours(2));

@@ -23,7 +23,7 @@ public class AsyncValidatorTests
             [2] = new(),
             [3] = new(),
         };
-        b.Gossip.Validate(Topic, async (message, cancellationToken) => await verdicts[message.Data.Span[0]].Task.WaitAsync(cancellationToken));
+        b.Gossip.RegisterValidator(Topic, async (message, cancellationToken) => await verdicts[message.Data.Span[0]].Task.WaitAsync(cancellationToken));
         var (messages, quick) = await ConnectAsync(a, b);
         foreach (byte number in (byte[])[1, 2, 3])
         {
@@ -55,7 +55,7 @@ public class AsyncValidatorTests
 
         if (waits)
         {
-            b.Gossip.Validate(Topic, async (message, _) =>
+            b.Gossip.RegisterValidator(Topic, async (message, _) =>
             {
                 await Task.Yield();
                 return Read(message);
@@ -63,7 +63,7 @@ public class AsyncValidatorTests
         }
         else
         {
-            b.Gossip.Validate(Topic, Read);
+            b.Gossip.RegisterValidator(Topic, Read);
         }
 
         var (messages, _) = await ConnectAsync(a, b);
@@ -80,7 +80,7 @@ public class AsyncValidatorTests
         await using var b = await GossipPeer.StartAsync(
             new GossipSubOptions { ValidationTimeout = TimeSpan.FromMilliseconds(50), MaxConcurrentValidations = 1 }
         );
-        b.Gossip.Validate(Topic, async (message, cancellationToken) =>
+        b.Gossip.RegisterValidator(Topic, async (message, cancellationToken) =>
         {
             if (message.Data.Span[0] == 1)
             {
@@ -94,7 +94,7 @@ public class AsyncValidatorTests
         await a.Gossip.PublishAsync(Topic, new byte[] { 1 });
         await a.Gossip.PublishAsync(Topic, new byte[] { 2 });
         Assert.Equal(2, (await GossipPeer.NextAsync(messages)).Data.Span[0]);
-        Assert.Equal((1, 0, 0), (b.Gossip.Counters.Delivered, b.Gossip.Counters.Rejected, b.Gossip.ScoreOf(a.PeerId)));
+        Assert.Equal((1, 0, 0), (b.Gossip.Counters.Delivered, b.Gossip.Counters.Rejected, b.Gossip.GetScore(a.PeerId)));
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public class AsyncValidatorTests
         int running = 0,
             most = 0;
         using var go = new SemaphoreSlim(0);
-        b.Gossip.Validate(Topic, async (_, cancellationToken) =>
+        b.Gossip.RegisterValidator(Topic, async (_, cancellationToken) =>
         {
             most = Math.Max(most, Interlocked.Increment(ref running));
             await go.WaitAsync(cancellationToken);
@@ -134,12 +134,12 @@ public class AsyncValidatorTests
     public async Task Local_async_validator_runs_before_publishing()
     {
         await using var a = await GossipPeer.StartAsync();
-        a.Gossip.Validate(Topic, async (_, _) =>
+        a.Gossip.RegisterValidator(Topic, async (_, _) =>
         {
             await Task.Yield();
             return Validation.Reject;
         });
-        await Assert.ThrowsAsync<UnfitMessageException>(() => a.Gossip.PublishAsync(Topic, default));
+        await Assert.ThrowsAsync<PublishRejectedException>(() => a.Gossip.PublishAsync(Topic, default));
     }
 
     private static async Task<(
@@ -150,7 +150,7 @@ public class AsyncValidatorTests
         var (slow, _) = b.Subscribe(Topic);
         var (quick, _) = b.Subscribe(Quick);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count + a.Gossip.SubscribersOf(Quick).Count == 2, what: "peer a has received both subscriptions from peer b");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count + a.Gossip.GetSubscribers(Quick).Count == 2, what: "peer a has received both subscriptions from peer b");
         return (slow, quick);
     }
 }

@@ -25,7 +25,7 @@ internal static class GossipKeys
         ulong sequence,
         ReadOnlySpan<byte> data = default,
         MessageIdForm form = MessageIdForm.KeyAndSequence
-    ) => SignedMessage.Sign(Key(author), Author.Of(Key(author)), topic, data, sequence, form);
+    ) => SignedMessage.Sign(Key(author), Author.From(Key(author)), topic, data, sequence, form);
 
     /// <summary>Returns the message as a remote peer receives it: parsed from its bytes but not yet authenticated.</summary>
     public static SignedMessage Received(SignedMessage message, MessageIdForm form = MessageIdForm.KeyAndSequence) =>

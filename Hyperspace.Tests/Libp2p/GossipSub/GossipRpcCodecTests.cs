@@ -32,7 +32,7 @@ public class GossipRpcCodecTests
         );
         Assert.Equal(["a"], rpc.Graft);
         Assert.Equal([new Prune("b", 60)], rpc.Prune);
-        Assert.False(rpc.Excessive);
+        Assert.False(rpc.ExceedsLimits);
     }
 
     [Fact]
@@ -108,7 +108,7 @@ public class GossipRpcCodecTests
         byte[] empty = [.. Enumerable.Repeat<byte[]>([0x12, 0x00], GossipSubLimits.MaxItems + 100).SelectMany(b => b)];
         var rpc = GossipRpcCodec.Decode(empty, new TopicTable(), Parameters)!;
         Assert.Equal(GossipSubLimits.MaxItems, rpc.Messages!.Count);
-        Assert.True(rpc.Excessive);
+        Assert.True(rpc.ExceedsLimits);
 
         var ids = new GossipRpc
         {
@@ -183,7 +183,7 @@ public class GossipRpcCodecTests
         byte[] topics = [.. Enumerable.Repeat<byte[]>([0x0a, 0x01, (byte)'t'], GossipSubLimits.MaxItems + 100).SelectMany(b => b)];
         var rpc = GossipRpcCodec.Decode(Field(3, Field(3, topics)), new TopicTable(), Parameters)!;
         Assert.Equal(GossipSubLimits.MaxItems, rpc.Graft!.Count);
-        Assert.True(rpc.Excessive);
+        Assert.True(rpc.ExceedsLimits);
 
         static byte[] Field(int number, byte[] value)
         {

@@ -19,10 +19,10 @@ public class GossipSubAdvisoryTests : RouterFixture
         Subscribe();
         Receive(1, Wire(new GossipRpc { Prune = [new(Topic, backoff)] }));
         Beat(30);
-        Assert.Empty(Router.MeshOf(Topic));
+        Assert.Empty(Router.GetMesh(Topic));
         Now += 3_602_000;
         Beat();
-        Assert.Single(Router.MeshOf(Topic));
+        Assert.Single(Router.GetMesh(Topic));
     }
 
     /// <summary>In the advisory, the backoff expiry time overflowed in later heartbeats, when expired backoffs were repeatedly swept and renewed.</summary>
@@ -39,7 +39,7 @@ public class GossipSubAdvisoryTests : RouterFixture
 
         Now += 3_602_000;
         Beat(16);
-        Assert.Single(Router.MeshOf(Topic));
+        Assert.Single(Router.GetMesh(Topic));
     }
 
     /// <summary>
@@ -51,7 +51,7 @@ public class GossipSubAdvisoryTests : RouterFixture
         Add(1);
         var flood = Wire(new GossipRpc { Subscriptions = [.. Enumerable.Range(0, 300_000).Select(i => new TopicSubscription(Unique + i, true))] });
         Assert.Equal(GossipSubLimits.MaxItems, flood.Subscriptions!.Count);
-        Assert.True(flood.Excessive);
+        Assert.True(flood.ExceedsLimits);
         for (var i = 0; i < 20; i++)
         {
             Receive(1, flood);
@@ -71,7 +71,7 @@ public class GossipSubAdvisoryTests : RouterFixture
         Add(1);
         Receive(1, new GossipRpc { Subscriptions = [new(Unique, true), new(Topic, true)] });
         Assert.Equal(1, Router.KnownTopics);
-        Assert.Single(Router.SubscribersOf(Topic));
+        Assert.Single(Router.GetSubscribers(Topic));
     }
 
     /// <summary>Encodes and decodes the RPC, so that the decoder's limits apply.</summary>

@@ -29,10 +29,10 @@ public class GossipSubConnectTests
         introduced.Subscribe(Topic);
         pruned.Subscribe(Topic);
         await introduced.Network.Switch.DialAsync(pruner.Network.Address);
-        await Eventually.TrueAsync(() => pruner.Gossip.MeshOf(Topic).Contains(introduced.PeerId), what: "the mesh is full");
+        await Eventually.TrueAsync(() => pruner.Gossip.GetMesh(Topic).Contains(introduced.PeerId), what: "the mesh is full");
         await pruned.Network.Switch.DialAsync(pruner.Network.Address);
-        await Eventually.TrueAsync(() => pruned.Gossip.MeshOf(Topic).Contains(introduced.PeerId), what: "the pruned peer has grafted the peer from peer exchange");
-        Assert.DoesNotContain(pruner.PeerId, pruned.Gossip.MeshOf(Topic));
+        await Eventually.TrueAsync(() => pruned.Gossip.GetMesh(Topic).Contains(introduced.PeerId), what: "the pruned peer has grafted the peer from peer exchange");
+        Assert.DoesNotContain(pruner.PeerId, pruned.Gossip.GetMesh(Topic));
     }
 
     [Fact]
@@ -45,10 +45,10 @@ public class GossipSubConnectTests
         await using var a = new GossipSubService(network.Switch, network.Keys, new GossipSubOptions { Parameters = parameters });
         a.Subscribe(Topic, _ => { });
         var (messages, _) = b.Subscribe(Topic);
-        await Eventually.TrueAsync(() => a.SubscribersOf(Topic).Count == 1, what: "the direct peer was dialed");
+        await Eventually.TrueAsync(() => a.GetSubscribers(Topic).Count == 1, what: "the direct peer was dialed");
         await a.PublishAsync(Topic, "direct"u8.ToArray());
         Assert.Equal("direct"u8.ToArray(), (await GossipPeer.NextAsync(messages)).Data.ToArray());
-        Assert.Empty(a.MeshOf(Topic));
+        Assert.Empty(a.GetMesh(Topic));
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public class GossipSubConnectTests
         await using var b = await GossipPeer.StartAsync(options);
         var (messages, _) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         foreach (var text in (string[])["same", "same", "other"])
         {
             await a.Gossip.PublishAsync(Topic, System.Text.Encoding.UTF8.GetBytes(text));

@@ -15,7 +15,7 @@ public class GossipSubGossipTests : RouterFixture
         var announced = Beat().Where(e => e.Control?.IHave is not null).ToList();
         Assert.Equal(Parameters.Dlazy, announced.Count);
         Assert.All(announced, e => Assert.Equal(message.Id.ToArray(), Assert.Single(Assert.Single(e.Control!.IHave!).Ids).ToArray()));
-        Assert.DoesNotContain(announced, e => Router.MeshOf(Topic).Contains(e.Peer));
+        Assert.DoesNotContain(announced, e => Router.GetMesh(Topic).Contains(e.Peer));
 
         var requester = announced[0].Peer;
         var answers = 0;
@@ -52,7 +52,7 @@ public class GossipSubGossipTests : RouterFixture
         for (var beat = 1; beat <= 6; beat++)
         {
             Beat();
-            var control = Assert.Single(Do((r, e) => r.Reopened(Peer(1), e))).Control!;
+            var control = Assert.Single(Do((r, e) => r.OnStreamReopened(Peer(1), e))).Control!;
             Assert.Equal([Topic], control.Graft!);
             Assert.Equal(beat < 5 ? [message.Id.ToArray()] : [], (control.IHave ?? []).SelectMany(h => h.Ids).Select(id => id.ToArray()));
         }

@@ -10,9 +10,9 @@ public class GossipSubMeshTests : RouterFixture
     {
         AddSubscribers(20);
         var effects = Subscribe();
-        Assert.Equal(Parameters.D, Router.MeshOf(Topic).Count);
+        Assert.Equal(Parameters.D, Router.GetMesh(Topic).Count);
         Assert.Equal(20, effects.Count(e => e.Control!.Subscriptions!.Contains(new TopicSubscription(Topic, true))));
-        Assert.Equal(Router.MeshOf(Topic).ToHashSet(), effects.Where(e => e.Control!.Graft is not null).Select(e => e.Peer).ToHashSet());
+        Assert.Equal(Router.GetMesh(Topic).ToHashSet(), effects.Where(e => e.Control!.Graft is not null).Select(e => e.Peer).ToHashSet());
     }
 
     [Fact]
@@ -30,10 +30,10 @@ public class GossipSubMeshTests : RouterFixture
             Receive(i, new GossipRpc { Graft = [Topic] });
         }
 
-        Assert.InRange(Router.MeshOf(Topic).Count, Parameters.Dhi + 1, Parameters.Dhi + 3);
+        Assert.InRange(Router.GetMesh(Topic).Count, Parameters.Dhi + 1, Parameters.Dhi + 3);
         var effects = Beat();
-        Assert.Equal(Parameters.D, Router.MeshOf(Topic).Count);
-        Assert.InRange(Router.MeshOf(Topic).Count(p => Enumerable.Range(18, 3).Any(i => p == Peer(i))), Parameters.Dout, 3);
+        Assert.Equal(Parameters.D, Router.GetMesh(Topic).Count);
+        Assert.InRange(Router.GetMesh(Topic).Count(p => Enumerable.Range(18, 3).Any(i => p == Peer(i))), Parameters.Dout, 3);
         Assert.All(effects.Where(e => e.Control?.Prune is not null), e => Assert.Equal([new Prune(Topic, 60)], e.Control!.Prune));
     }
 
@@ -50,7 +50,7 @@ public class GossipSubMeshTests : RouterFixture
         Add(50);
         var answer = Assert.Single(Receive(50, new GossipRpc { Graft = [Topic] }));
         Assert.Equal([new Prune(Topic, 60)], answer.Control!.Prune);
-        Assert.DoesNotContain(Peer(50), Router.MeshOf(Topic));
+        Assert.DoesNotContain(Peer(50), Router.GetMesh(Topic));
         Assert.Equal(0, ScoreOf(50));
     }
 
@@ -60,16 +60,16 @@ public class GossipSubMeshTests : RouterFixture
         AddSubscribers(1);
         Subscribe();
         Receive(1, new GossipRpc { Prune = [new(Topic, 30)] });
-        Assert.Empty(Router.MeshOf(Topic));
+        Assert.Empty(Router.GetMesh(Topic));
         for (var second = 0; second < 30; second++)
         {
             Beat();
-            Assert.Empty(Router.MeshOf(Topic));
+            Assert.Empty(Router.GetMesh(Topic));
         }
 
         Beat();
         Beat();
-        Assert.Single(Router.MeshOf(Topic));
+        Assert.Single(Router.GetMesh(Topic));
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public class GossipSubMeshTests : RouterFixture
         Receive(1, new GossipRpc { Prune = [new(Topic, ulong.MaxValue)] });
         Now += 3_602_000;
         Beat();
-        Assert.Single(Router.MeshOf(Topic));
+        Assert.Single(Router.GetMesh(Topic));
     }
 
     [Fact]
@@ -94,10 +94,10 @@ public class GossipSubMeshTests : RouterFixture
             effects.Count(e => e.Control!.Prune!.Contains(new Prune(Topic, 10)) && e.Control.Subscriptions!.Contains(new TopicSubscription(Topic, false)))
         );
         Subscribe();
-        Assert.Empty(Router.MeshOf(Topic));
+        Assert.Empty(Router.GetMesh(Topic));
         Now += 11_000;
         Beat();
-        Assert.Equal(3, Router.MeshOf(Topic).Count);
+        Assert.Equal(3, Router.GetMesh(Topic).Count);
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public class GossipSubMeshTests : RouterFixture
         Subscribe();
         Receive(1, new GossipRpc { Graft = [Topic] });
         Beat();
-        Assert.Equal([Peer(2)], Router.MeshOf(Topic));
+        Assert.Equal([Peer(2)], Router.GetMesh(Topic));
         Assert.Contains(Message(2, GossipKeys.Message(9, Topic, 1)), e => e.Kind == GossipEffectKind.SendMessage && e.Peer == Peer(1));
     }
 
@@ -131,18 +131,18 @@ public class GossipSubMeshTests : RouterFixture
         Use(parameters);
         AddSubscribers(20);
         Subscribe();
-        var bad = Router.MeshOf(Topic).First();
+        var bad = Router.GetMesh(Topic).First();
         scores[bad] = -1;
         Beat();
-        Assert.DoesNotContain(bad, Router.MeshOf(Topic));
+        Assert.DoesNotContain(bad, Router.GetMesh(Topic));
 
-        var good = Enumerable.Range(1, 20).Select(Peer).Where(p => p != bad && !Router.MeshOf(Topic).Contains(p)).Take(2).ToList();
+        var good = Enumerable.Range(1, 20).Select(Peer).Where(p => p != bad && !Router.GetMesh(Topic).Contains(p)).Take(2).ToList();
         good.ForEach(p => scores[p] = 1);
         for (var i = 0; i < 60; i++)
         {
             Beat();
         }
 
-        Assert.Superset(good.ToHashSet(), Router.MeshOf(Topic).ToHashSet());
+        Assert.Superset(good.ToHashSet(), Router.GetMesh(Topic).ToHashSet());
     }
 }

@@ -98,12 +98,12 @@ public class GossipSubPxTests : RouterFixture
             Message(1, GossipKeys.Forged(GossipKeys.Message(50, Topic, i, "x"u8)));
         }
 
-        Assert.Equal([Peer(2)], Router.MeshOf(Topic));
+        Assert.Equal([Peer(2)], Router.GetMesh(Topic));
         Assert.Contains(Message(2, GossipKeys.Message(50, Topic, 100)), e => e.Kind == GossipEffectKind.SendMessage && e.Peer == Peer(1));
         Assert.Contains(Message(1, GossipKeys.Message(50, Topic, 101)), e => e.Kind == GossipEffectKind.Deliver);
         Assert.Equal([Peer(1), Peer(2)], Publish(GossipKeys.Message(0, Topic, 1)).Select(e => e.Peer).OrderByDescending(p => p == Peer(1)));
         Assert.NotNull(Assert.Single(Receive(1, new GossipRpc { Graft = [Topic] })).Control!.Prune);
-        Assert.Equal([Peer(2)], Router.MeshOf(Topic));
+        Assert.Equal([Peer(2)], Router.GetMesh(Topic));
     }
 
     [Fact]

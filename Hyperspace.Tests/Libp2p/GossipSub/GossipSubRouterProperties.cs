@@ -80,7 +80,7 @@ public class GossipSubRouterProperties
                     break;
                 default:
                     router.Heartbeat(now, effects);
-                    Assert.All(Topics, t => Assert.InRange(router.MeshOf(t).Count, 0, parameters.Dhi + parameters.Dout));
+                    Assert.All(Topics, t => Assert.InRange(router.GetMesh(t).Count, 0, parameters.Dhi + parameters.Dout));
                     break;
             }
 
@@ -106,10 +106,10 @@ public class GossipSubRouterProperties
             Assert.Equal(joined, router.Topics.ToHashSet());
             foreach (var t in Topics)
             {
-                Assert.Subset(connected.Keys.ToHashSet(), router.SubscribersOf(t).ToHashSet());
-                Assert.All(router.MeshOf(t), p => Assert.NotEqual(GossipSubVersion.Floodsub, connected[p]));
-                Assert.Equal(router.MeshOf(t).Count, router.MeshOf(t).Distinct().Count());
-                Assert.True(joined.Contains(t) || router.MeshOf(t).Count == 0);
+                Assert.Subset(connected.Keys.ToHashSet(), router.GetSubscribers(t).ToHashSet());
+                Assert.All(router.GetMesh(t), p => Assert.NotEqual(GossipSubVersion.Floodsub, connected[p]));
+                Assert.Equal(router.GetMesh(t).Count, router.GetMesh(t).Distinct().Count());
+                Assert.True(joined.Contains(t) || router.GetMesh(t).Count == 0);
             }
         }
     }

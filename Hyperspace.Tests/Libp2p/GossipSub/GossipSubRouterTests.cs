@@ -103,7 +103,7 @@ public class GossipSubRouterTests : RouterFixture
         Subscribe();
         var asked = Assert.Single(Message(1, GossipKeys.Message(9, Topic, 1)));
         Assert.Equal(GossipEffectKind.Validate, asked.Kind);
-        var effects = Do((r, e) => r.Validated(asked.Peer, asked.Message!, verdict, Now, e));
+        var effects = Do((r, e) => r.OnValidated(asked.Peer, asked.Message!, verdict, Now, e));
         Assert.Equal(effectCount, effects.Count);
         Assert.Equal(score, ScoreOf(1));
     }
@@ -122,12 +122,12 @@ public class GossipSubRouterTests : RouterFixture
             Beat();
         }
 
-        Assert.Empty(Router.FanoutOf(Topic));
+        Assert.Empty(Router.GetFanout(Topic));
         Publish(GossipKeys.Message(0, Topic, 3));
-        var fanout = Router.FanoutOf(Topic).ToHashSet();
+        var fanout = Router.GetFanout(Topic).ToHashSet();
         Subscribe();
-        Assert.Equal(fanout, Router.MeshOf(Topic).ToHashSet());
-        Assert.Empty(Router.FanoutOf(Topic));
+        Assert.Equal(fanout, Router.GetMesh(Topic).ToHashSet());
+        Assert.Empty(Router.GetFanout(Topic));
     }
 
     [Fact]
@@ -144,10 +144,10 @@ public class GossipSubRouterTests : RouterFixture
     {
         Add(1);
         Receive(1, new GossipRpc { Subscriptions = [.. Enumerable.Range(0, 3000).Select(i => new TopicSubscription($"t{i}", true))] });
-        Assert.Single(Router.SubscribersOf("t2047"));
-        Assert.Empty(Router.SubscribersOf("t2048"));
+        Assert.Single(Router.GetSubscribers("t2047"));
+        Assert.Empty(Router.GetSubscribers("t2048"));
         Router.RemovePeer(Peer(1), Now);
-        Assert.Empty(Router.SubscribersOf("t1"));
+        Assert.Empty(Router.GetSubscribers("t1"));
     }
 
     [Fact]

@@ -19,7 +19,7 @@ public class GossipSubServiceTests
         await using var b = await GossipPeer.StartAsync();
         var (messages, _) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Contains(b.PeerId), what: "peer a has received the subscription from peer b");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Contains(b.PeerId), what: "peer a has received the subscription from peer b");
         var data = new byte[size];
         new Random(size).NextBytes(data);
         var id = await a.Gossip.PublishAsync(Topic, data);
@@ -45,7 +45,7 @@ public class GossipSubServiceTests
         Assert.True(a.Network.Switch.HasDialed(b.PeerId));
         Assert.False(b.Network.Switch.HasDialed(a.PeerId));
         await Eventually.TrueAsync(
-            () => a.Gossip.MeshOf(Topic).Count == 1 && b.Gossip.MeshOf(Topic).Count == 2 && c.Gossip.MeshOf(Topic).Count == 1,
+            () => a.Gossip.GetMesh(Topic).Count == 1 && b.Gossip.GetMesh(Topic).Count == 2 && c.Gossip.GetMesh(Topic).Count == 1,
             what: "the mesh has formed"
         );
         await a.Gossip.PublishAsync(Topic, "from a"u8.ToArray());
@@ -64,7 +64,7 @@ public class GossipSubServiceTests
         await using var b = await GossipPeer.StartAsync();
         var (messages, _) = b.Subscribe(Topic);
         await b.Network.Switch.DialAsync(a.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         for (var i = 0; i < Count; i++)
         {
             await a.Gossip.PublishAsync(Topic, BitConverter.GetBytes(i));
@@ -98,7 +98,7 @@ public class GossipSubServiceTests
             done.Signal();
         });
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         var publishing = Task.Run(async () =>
         {
             for (var i = 0; i < Count; i++)
@@ -119,13 +119,13 @@ public class GossipSubServiceTests
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
-        b.Gossip.Validate("hyperspace/", _ => Validation.Ignore);
-        b.Gossip.Validate(Topic, m => m.Data.Span.SequenceEqual("bad"u8) ? Validation.Reject : Validation.Accept);
+        b.Gossip.RegisterValidator("hyperspace/", _ => Validation.Ignore);
+        b.Gossip.RegisterValidator(Topic, m => m.Data.Span.SequenceEqual("bad"u8) ? Validation.Reject : Validation.Accept);
         var (messages, _) = b.Subscribe(Topic);
         var (ignored, _) = b.Subscribe("hyperspace/other");
         await a.Network.Switch.DialAsync(b.Network.Address);
         await Eventually.TrueAsync(
-            () => a.Gossip.SubscribersOf(Topic).Count + a.Gossip.SubscribersOf("hyperspace/other").Count == 2,
+            () => a.Gossip.GetSubscribers(Topic).Count + a.Gossip.GetSubscribers("hyperspace/other").Count == 2,
             what: "peer a has received both subscriptions from peer b"
         );
         await a.Gossip.PublishAsync("hyperspace/other", "ignored"u8.ToArray());
@@ -143,11 +143,11 @@ public class GossipSubServiceTests
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
-        a.Gossip.Validate(Topic, m => m.Author == a.PeerId && m.ReceivedFrom == a.PeerId && m.Data.Span.SequenceEqual("good"u8) ? Validation.Accept : verdict);
+        a.Gossip.RegisterValidator(Topic, m => m.Author == a.PeerId && m.ReceivedFrom == a.PeerId && m.Data.Span.SequenceEqual("good"u8) ? Validation.Accept : verdict);
         var (messages, _) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
-        await Assert.ThrowsAsync<UnfitMessageException>(() => a.Gossip.PublishAsync(Topic, "bad"u8.ToArray()));
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 1, what: "peer a has received the subscription from peer b");
+        await Assert.ThrowsAsync<PublishRejectedException>(() => a.Gossip.PublishAsync(Topic, "bad"u8.ToArray()));
         await a.Gossip.PublishAsync(Topic, "good"u8.ToArray());
         Assert.Equal("good"u8.ToArray(), (await GossipPeer.NextAsync(messages)).Data.ToArray());
         Assert.Equal((1, 1), (a.Gossip.Counters.Published, b.Gossip.Counters.Delivered));
@@ -161,13 +161,13 @@ public class GossipSubServiceTests
         var (_, first) = b.Subscribe(Topic);
         var (_, second) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         first.Dispose();
         first.Dispose();
         Assert.Equal([Topic], b.Gossip.Topics);
         second.Dispose();
         Assert.Empty(b.Gossip.Topics);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 0, what: "peer a has received the unsubscribe from peer b");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 0, what: "peer a has received the unsubscribe from peer b");
     }
 
     [Fact]
@@ -177,14 +177,14 @@ public class GossipSubServiceTests
         await using var b = await GossipPeer.StartAsync();
         var (messages, _) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         await a.Network.Switch.DisconnectAsync(b.PeerId);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 0, what: "peer a has removed peer b");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 0, what: "peer a has removed peer b");
 
         // Until peer b detects the disconnect, a dial would return the connection that is closing.
         await Eventually.TrueAsync(() => !b.Network.Switch.ConnectedPeers.Contains(a.PeerId), what: "peer b has detected the disconnect");
         await b.Network.Switch.DialAsync(a.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b again");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 1, what: "peer a has received the subscription from peer b again");
         await a.Gossip.PublishAsync(Topic, "again"u8.ToArray());
         Assert.Equal("again"u8.ToArray(), (await GossipPeer.NextAsync(messages)).Data.ToArray());
     }
@@ -207,7 +207,7 @@ public class GossipSubServiceTests
 
         await Eventually.TrueAsync(() => a.Gossip.Counters.Rejected == 1, what: "the malformed RPC is counted as rejected");
         Assert.Contains(rude.PeerId, a.Network.Switch.ConnectedPeers);
-        Assert.True(a.Gossip.ScoreOf(rude.PeerId) < 0);
+        Assert.True(a.Gossip.GetScore(rude.PeerId) < 0);
     }
 
     [Fact]
@@ -253,7 +253,7 @@ public class GossipSubServiceTests
             throw new InvalidOperationException("a subscriber's bug");
         });
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
+        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         await a.Gossip.PublishAsync(Topic, default);
         await a.Gossip.PublishAsync(Topic, default);
         Assert.True(calls.Wait(GossipPeer.Timeout));

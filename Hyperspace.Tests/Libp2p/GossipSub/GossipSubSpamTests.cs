@@ -49,7 +49,7 @@ public class GossipSubSpamTests : RouterFixture
     {
         Add(1);
         Assert.Empty(Receive(1, new GossipRpc { Graft = ["unknown", "another"], Prune = [new("unknown", 1)] }));
-        Assert.Empty(Router.MeshOf("unknown"));
+        Assert.Empty(Router.GetMesh("unknown"));
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public class GossipSubSpamTests : RouterFixture
         // The tenth and later messages were dropped without validation.
         Assert.Equal((9, 0), (Router.Rejected, ScoreOf(2)));
         Beat();
-        Assert.Equal([Peer(2)], Router.MeshOf(Topic));
+        Assert.Equal([Peer(2)], Router.GetMesh(Topic));
     }
 
     [Fact]
@@ -129,7 +129,7 @@ public class GossipSubSpamTests : RouterFixture
         var message = GossipKeys.Message(9, Topic, 1);
         var asked = Assert.Single(Message(1, message));
         Message(2, message);
-        Do((r, e) => r.Validated(asked.Peer, asked.Message!, Hyperspace.Libp2p.PubSub.Validation.Reject, Now, e));
+        Do((r, e) => r.OnValidated(asked.Peer, asked.Message!, Hyperspace.Libp2p.PubSub.Validation.Reject, Now, e));
         Assert.Equal((-1, -1), (ScoreOf(1), ScoreOf(2)));
         Message(1, message);
         Assert.Equal((-4, -1), (ScoreOf(1), ScoreOf(2)));

@@ -39,7 +39,7 @@ public class GossipSubV12Tests : RouterFixture
         var message = GossipKeys.Message(9, Topic, 1, new byte[Large]);
         var asked = Assert.Single(Message(1, message), e => e.Kind == GossipEffectKind.Validate);
         Receive(2, new GossipRpc { IDontWant = [message.Id] });
-        var effects = Do((r, e) => r.Validated(asked.Peer, message, Hyperspace.Libp2p.PubSub.Validation.Accept, Now, e));
+        var effects = Do((r, e) => r.OnValidated(asked.Peer, message, Hyperspace.Libp2p.PubSub.Validation.Accept, Now, e));
         Assert.Equal([Peer(3)], effects.Where(e => e.Kind == GossipEffectKind.SendMessage).Select(e => e.Peer));
         Assert.Empty(Receive(2, new GossipRpc { IWant = [message.Id] }));
     }

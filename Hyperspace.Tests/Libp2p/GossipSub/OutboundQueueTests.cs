@@ -11,7 +11,7 @@ public class OutboundQueueTests
         var message = GossipKeys.Message(1, "t", 1);
         byte[] frame = [1];
         Assert.True(queue.Enqueue(message));
-        Assert.True(queue.Enqueue(frame, gossip: false));
+        Assert.True(queue.Enqueue(frame, isGossip: false));
         Assert.True(queue.TryTake(out var first, out _));
         Assert.Same(frame, first);
         Assert.True(queue.TryTake(out var none, out var second));
@@ -26,10 +26,10 @@ public class OutboundQueueTests
         var queue = new OutboundQueue(200, 100);
         Assert.True(queue.Enqueue(GossipKeys.Message(1, "t", 1)));
         Assert.False(queue.Enqueue(GossipKeys.Message(1, "t", 2)));
-        Assert.True(queue.Enqueue(new byte[50], gossip: true));
-        Assert.False(queue.Enqueue(new byte[1], gossip: true));
-        Assert.True(queue.Enqueue(new byte[50], gossip: false));
-        Assert.False(queue.Enqueue(new byte[1], gossip: false));
+        Assert.True(queue.Enqueue(new byte[50], isGossip: true));
+        Assert.False(queue.Enqueue(new byte[1], isGossip: true));
+        Assert.True(queue.Enqueue(new byte[50], isGossip: false));
+        Assert.False(queue.Enqueue(new byte[1], isGossip: false));
         Assert.Equal(3, queue.Dropped);
     }
 
@@ -39,9 +39,9 @@ public class OutboundQueueTests
         var messages = Enumerable.Range(0, 3).Select(i => GossipKeys.Message(1, "t", (ulong)i)).ToArray();
         var queue = new OutboundQueue(messages.Sum(m => m.Encoded.Length), 100);
         Assert.All(messages, m => Assert.True(queue.Enqueue(m)));
-        var room = queue.RoomAsync();
+        var room = queue.WaitForCapacityAsync();
         Assert.False(room.IsCompleted);
-        queue.Withdraw([messages[0].Id, messages[1].Id, new byte[] { 1 }]);
+        queue.SkipUnwanted([messages[0].Id, messages[1].Id, new byte[] { 1 }]);
         Assert.True(queue.TryTake(out _, out var taken));
         Assert.Same(messages[2], taken);
         await room.WaitAsync(GossipPeer.Timeout);
@@ -64,11 +64,11 @@ public class OutboundQueueTests
     public void Capacity_is_signaled_when_the_queue_drains_to_half()
     {
         var queue = new OutboundQueue(1000, 10);
-        Assert.True(queue.RoomAsync().IsCompleted);
+        Assert.True(queue.WaitForCapacityAsync().IsCompleted);
         while (queue.Enqueue(GossipKeys.Message(1, "t", 1))) { }
 
-        var room = queue.RoomAsync();
-        while (queue.Congested)
+        var room = queue.WaitForCapacityAsync();
+        while (queue.IsCongested)
         {
             Assert.False(room.IsCompleted);
             Assert.True(queue.TryTake(out _, out _));

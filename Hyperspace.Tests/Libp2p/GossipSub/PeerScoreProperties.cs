@@ -89,28 +89,28 @@ public class PeerScoreProperties
             switch (random.Next(10))
             {
                 case 0:
-                    scores.Grafted(peer, name, now);
+                    scores.OnGraft(peer, name, now);
                     break;
                 case 1:
-                    scores.Pruned(peer, name);
+                    scores.OnPrune(peer, name);
                     break;
                 case 2:
-                    scores.Pending(peer, key);
+                    scores.OnValidationStarted(peer, key);
                     break;
                 case 3:
-                    scores.Accepted(peer, name, key, now);
+                    scores.OnAccepted(peer, name, key, now);
                     break;
                 case 4:
-                    scores.Rejected(name, key, now);
+                    scores.OnRejected(name, key, now);
                     break;
                 case 5:
-                    scores.Ignored(key);
+                    scores.OnIgnored(key);
                     break;
                 case 6:
-                    scores.Duplicate(peer, name, key, now);
+                    scores.OnDuplicate(peer, name, key, now);
                     break;
                 case 7:
-                    scores.Misbehaved(peer, random.Next(1, 3));
+                    scores.AddPenalty(peer, random.Next(1, 3));
                     break;
                 case 8:
                     scores.Disconnect(peer, now);

@@ -23,12 +23,12 @@ public class PeerScoreTests
     public void P1_time_in_mesh_accrues_in_quanta_up_to_the_cap_and_resets_on_prune()
     {
         var (score, peer) = Start(Nothing with { TimeInMeshWeight = 0.5, TimeInMeshQuantum = TimeSpan.FromSeconds(1), TimeInMeshCap = 5 });
-        score.Grafted(peer, Topic, _now);
+        score.OnGraft(peer, Topic, _now);
         Beat(score, 3);
         Assert.Equal(1.5, peer.Value);
         Beat(score, 100);
         Assert.Equal(2.5, peer.Value);
-        score.Pruned(peer, Topic);
+        score.OnPrune(peer, Topic);
         Assert.Equal(0, peer.Value);
     }
 
@@ -58,7 +58,7 @@ public class PeerScoreTests
                 MeshDeliveriesActivation = TimeSpan.FromSeconds(5),
             }
         );
-        score.Grafted(peer, Topic, _now);
+        score.OnGraft(peer, Topic, _now);
         Beat(score, 5);
         Assert.Equal(0, peer.Value);
         Beat(score, 1);
@@ -78,15 +78,15 @@ public class PeerScoreTests
         var weights = Nothing with { MeshDeliveriesWeight = -1, MeshDeliveriesDecay = 1, MeshDeliveriesWindow = TimeSpan.FromMilliseconds(10) };
         var score = new PeerScore(Of(weights));
         var peers = Enumerable.Range(1, 4).Select(i => score.Connect(GossipKeys.Peer(i), null)).ToArray();
-        Array.ForEach(peers, p => score.Grafted(p, Topic, _now));
+        Array.ForEach(peers, p => score.OnGraft(p, Topic, _now));
         var key = Key(1);
-        score.Pending(peers[0], key);
-        score.Duplicate(peers[1], Topic, key, _now);
-        score.Duplicate(peers[1], Topic, key, _now);
-        score.Accepted(peers[0], Topic, key, _now);
-        score.Duplicate(peers[2], Topic, key, _now + 10);
-        score.Duplicate(peers[2], Topic, key, _now + 10);
-        score.Duplicate(peers[3], Topic, key, _now + 11);
+        score.OnValidationStarted(peers[0], key);
+        score.OnDuplicate(peers[1], Topic, key, _now);
+        score.OnDuplicate(peers[1], Topic, key, _now);
+        score.OnAccepted(peers[0], Topic, key, _now);
+        score.OnDuplicate(peers[2], Topic, key, _now + 10);
+        score.OnDuplicate(peers[2], Topic, key, _now + 10);
+        score.OnDuplicate(peers[3], Topic, key, _now + 11);
         Assert.Equal([1.0, 1, 1, 0], peers.Select(p => Assert.Single(Assert.Single(score.Inspect(), s => s.Peer == p.Peer).Topics).MeshDeliveries));
     }
 
@@ -102,11 +102,11 @@ public class PeerScoreTests
                 MeshDeliveriesActivation = TimeSpan.Zero,
             }
         );
-        score.Grafted(peer, Topic, _now);
+        score.OnGraft(peer, Topic, _now);
         Beat(score, 1);
         Assert.Equal(0, peer.Value);
-        score.Pruned(peer, Topic);
-        score.Pruned(peer, Topic);
+        score.OnPrune(peer, Topic);
+        score.OnPrune(peer, Topic);
         Assert.Equal(-16, peer.Value);
         Beat(score, 1);
         Assert.Equal(-8, peer.Value);
@@ -119,9 +119,9 @@ public class PeerScoreTests
         var (first, second) = (score.Connect(GossipKeys.Peer(1), null), score.Connect(GossipKeys.Peer(2), null));
         foreach (var number in (int[])[1, 2])
         {
-            score.Pending(first, Key(number));
-            score.Duplicate(second, Topic, Key(number), _now);
-            score.Rejected(Topic, Key(number), _now);
+            score.OnValidationStarted(first, Key(number));
+            score.OnDuplicate(second, Topic, Key(number), _now);
+            score.OnRejected(Topic, Key(number), _now);
         }
 
         Assert.Equal((-4, -4), (first.Value, second.Value));
@@ -131,9 +131,9 @@ public class PeerScoreTests
     public void Ignored_message_does_not_affect_the_score()
     {
         var (score, peer) = Start(Nothing with { FirstDeliveriesWeight = 1, InvalidMessagesWeight = -1 });
-        score.Pending(peer, Key(1));
-        score.Ignored(Key(1));
-        score.Duplicate(peer, Topic, Key(1), _now);
+        score.OnValidationStarted(peer, Key(1));
+        score.OnIgnored(Key(1));
+        score.OnDuplicate(peer, Topic, Key(1), _now);
         Assert.Equal(0, peer.Value);
     }
 
@@ -183,7 +183,7 @@ public class PeerScoreTests
         for (var i = 1; i <= 30; i++)
         {
             var peer = score.Connect(GossipKeys.Peer(i), address);
-            score.Misbehaved(peer);
+            score.AddPenalty(peer);
             score.Disconnect(peer, _now);
         }
 
@@ -195,10 +195,10 @@ public class PeerScoreTests
     {
         var score = new PeerScore(new PeerScoreParameters { BehaviourThreshold = 2 });
         var peer = score.Connect(GossipKeys.Peer(1), null);
-        score.Misbehaved(peer, 2);
+        score.AddPenalty(peer, 2);
         Assert.Equal(0, peer.Value);
-        score.Misbehaved(peer);
-        score.Misbehaved(peer.Peer);
+        score.AddPenalty(peer);
+        score.AddPenalty(peer.Peer);
         Assert.Equal(-40, peer.Value);
     }
 
@@ -212,12 +212,12 @@ public class PeerScoreTests
         };
         var score = new PeerScore(parameters);
         var peer = score.Connect(GossipKeys.Peer(1), null);
-        score.Accepted(peer, "a", Key(1), _now);
-        score.Accepted(peer, "b", Key(2), _now);
+        score.OnAccepted(peer, "a", Key(1), _now);
+        score.OnAccepted(peer, "b", Key(2), _now);
         Assert.Equal(10, peer.Value);
-        score.InvalidMessage(peer, "b");
-        score.InvalidMessage(peer, "c");
-        score.InvalidMessage(peer, "c");
+        score.OnInvalidMessage(peer, "b");
+        score.OnInvalidMessage(peer, "c");
+        score.OnInvalidMessage(peer, "c");
         Assert.Equal(200 - 100 - 400, peer.Value);
     }
 
@@ -227,7 +227,7 @@ public class PeerScoreTests
         var (score, peer) = Start(Nothing with { FirstDeliveriesWeight = 1, InvalidMessagesWeight = -1 });
         Accept(score, peer, 1);
         Accept(score, peer, 2);
-        score.InvalidMessage(peer, Topic);
+        score.OnInvalidMessage(peer, Topic);
         Assert.Equal(1, peer.Value);
         score.Disconnect(peer, _now);
         Beat(score, 60);
@@ -241,7 +241,7 @@ public class PeerScoreTests
         for (var i = 1; i <= 8; i++)
         {
             var peer = score.Connect(GossipKeys.Peer(i), null);
-            score.Misbehaved(peer);
+            score.AddPenalty(peer);
             score.Disconnect(peer, _now);
         }
 
@@ -257,9 +257,9 @@ public class PeerScoreTests
     {
         var score = new PeerScore(new PeerScoreParameters());
         var peer = score.Connect(GossipKeys.Peer(1), null);
-        score.Pending(peer, Key(1));
+        score.OnValidationStarted(peer, Key(1));
         score.Disconnect(peer, _now);
-        score.Rejected(Topic, Key(1), _now);
+        score.OnRejected(Topic, Key(1), _now);
         Assert.Equal(-1, score.Connect(GossipKeys.Peer(1), null).Value);
     }
 
@@ -278,7 +278,7 @@ public class PeerScoreTests
         return (score, score.Connect(GossipKeys.Peer(1), null));
     }
 
-    private void Accept(PeerScore score, PeerScoreRecord peer, int number) => score.Accepted(peer, Topic, Key(number), _now);
+    private void Accept(PeerScore score, PeerScoreRecord peer, int number) => score.OnAccepted(peer, Topic, Key(number), _now);
 
     private void Beat(PeerScore score, int times)
     {

@@ -46,7 +46,7 @@ public abstract class RouterFixture
 
     private protected List<GossipEffect> Publish(SignedMessage message) => Do((r, e) => r.Publish(message, Now, e));
 
-    private protected double ScoreOf(int peer) => Router.ScoreOf(Peer(peer));
+    private protected double ScoreOf(int peer) => Router.GetScore(Peer(peer));
 
     private protected List<GossipEffect> Beat(int times = 1)
     {

@@ -39,7 +39,7 @@ public class SignedMessageTests
     public void Signed_message_matches_js_libp2p_except_for_the_redundant_key_field(string hex, string data, ulong sequence)
     {
         using var keys = KeyPair.FromSeed(Seed);
-        var message = SignedMessage.Sign(keys, Author.Of(keys), "hyperspace/tasks/demo", System.Text.Encoding.UTF8.GetBytes(data), sequence);
+        var message = SignedMessage.Sign(keys, Author.From(keys), "hyperspace/tasks/demo", System.Text.Encoding.UTF8.GetBytes(data), sequence);
         Assert.Equal(hex[..^(2 * KeyFieldLength)], Convert.ToHexStringLower(message.Encoded.Span));
     }
 

@@ -94,7 +94,7 @@ public class KademliaQueryTests
     public void Poisoned_closer_peers_on_one_path_do_not_end_another_path(int paths, bool reached)
     {
         var now = Peers.Start;
-        var byDistance = Enumerable.Range(1, 300).Select(Peers.Number).OrderBy(p => DhtKey.Of(p).DistanceTo(default)).ToList();
+        var byDistance = Enumerable.Range(1, 300).Select(Peers.Number).OrderBy(p => DhtKey.From(p).DistanceTo(default)).ToList();
         var (colluders, holder, poisoner, honest) = (byDistance.Take(30).ToList(), byDistance[100], byDistance[150], byDistance[200]);
         var query = new KademliaQuery(default, Peers.Number(0), Limits with { DisjointPaths = paths }, now);
         var open = new Queue<PeerId>();
@@ -106,7 +106,7 @@ public class KademliaQueryTests
                 colluders.Contains(peer) || peer == poisoner ? [.. colluders.Take(20)]
                 : peer == honest ? [holder]
                 : [];
-            Perform(query.Handle(new QueryEvent.Answered(peer, named), now));
+            Perform(query.Handle(new QueryEvent.Responded(peer, named), now));
         }
 
         Assert.True(query.IsFinished);
@@ -114,7 +114,7 @@ public class KademliaQueryTests
 
         void Perform(IReadOnlyList<QueryEffect> effects)
         {
-            foreach (var ask in effects.OfType<QueryEffect.Ask>())
+            foreach (var ask in effects.OfType<QueryEffect.SendRequest>())
             {
                 open.Enqueue(ask.Peer);
                 asked.Add(ask.Peer);
@@ -129,7 +129,7 @@ public class KademliaQueryTests
         var query = new KademliaQuery(default, Peers.Number(0), Limits with { Alpha = 100, MaxPeers = 600, MaxRequests = 600 }, now);
         query.Start([Peers.Number(1)], now);
         var named = Enumerable.Range(2, 500).Select(Peers.Number).ToList();
-        var asked = query.Handle(new QueryEvent.Answered(Peers.Number(1), named), now).OfType<QueryEffect.Ask>().Select(a => a.Peer);
+        var asked = query.Handle(new QueryEvent.Responded(Peers.Number(1), named), now).OfType<QueryEffect.SendRequest>().Select(a => a.Peer);
         Assert.Subset(named.Take(Limits.K).ToHashSet(), asked.ToHashSet());
     }
 
@@ -141,7 +141,7 @@ public class KademliaQueryTests
             var random = new Random(seed);
             var now = Peers.Start;
             var self = Peers.Number(0);
-            var target = DhtKey.Of(BitConverter.GetBytes(seed));
+            var target = DhtKey.From(BitConverter.GetBytes(seed));
             var limits = Limits with { DisjointPaths = random.Next(1, 6) };
             var query = new KademliaQuery(target, self, limits, now);
             var (asked, open, answered) = (new HashSet<PeerId>(), new List<PeerId>(), new HashSet<PeerId>());
@@ -158,10 +158,10 @@ public class KademliaQueryTests
                 {
                     0 => new QueryEvent.Failed(peer),
                     1 => new QueryEvent.Tick(),
-                    2 => new QueryEvent.Answered(Peers.Number(random.Next(300)), Some(random)),
-                    _ => new QueryEvent.Answered(peer, Some(random)),
+                    2 => new QueryEvent.Responded(Peers.Number(random.Next(300)), Some(random)),
+                    _ => new QueryEvent.Responded(peer, Some(random)),
                 };
-                if (e is QueryEvent.Answered(var from, _) && open.Remove(from))
+                if (e is QueryEvent.Responded(var from, _) && open.Remove(from))
                 {
                     answered.Add(from);
                 }
@@ -179,7 +179,7 @@ public class KademliaQueryTests
                 && asked.Count <= limits.MaxRequests
                 && asked.Count == query.Requests
                 && !asked.Contains(self)
-                && query.Closest.SequenceEqual(answered.OrderBy(p => DhtKey.Of(p).DistanceTo(target)).Take(limits.K));
+                && query.Closest.SequenceEqual(answered.OrderBy(p => DhtKey.From(p).DistanceTo(target)).Take(limits.K));
 
             void Perform(IReadOnlyList<QueryEffect> effects)
             {
@@ -187,11 +187,11 @@ public class KademliaQueryTests
                 {
                     switch (effect)
                     {
-                        case QueryEffect.Ask(var peer):
+                        case QueryEffect.SendRequest(var peer):
                             Assert.True(asked.Add(peer));
                             open.Add(peer);
                             break;
-                        case QueryEffect.GiveUp(var peer):
+                        case QueryEffect.CancelRequest(var peer):
                             Assert.True(open.Remove(peer));
                             break;
                         case QueryEffect.Finished:
@@ -212,9 +212,9 @@ public class KademliaQueryTests
             var random = new Random(seed);
             var now = Peers.Start;
             const int Paths = 3;
-            var target = DhtKey.Of(BitConverter.GetBytes(seed));
+            var target = DhtKey.From(BitConverter.GetBytes(seed));
             var query = new KademliaQuery(target, Peers.Number(0), Limits with { DisjointPaths = Paths, Alpha = 4 }, now);
-            var seeds = Enumerable.Range(1, 9).Select(Peers.Number).OrderBy(p => DhtKey.Of(p).DistanceTo(target)).ToList();
+            var seeds = Enumerable.Range(1, 9).Select(Peers.Number).OrderBy(p => DhtKey.From(p).DistanceTo(target)).ToList();
             var pathOf = seeds.Select((p, i) => (Peer: p, Path: i % Paths)).ToDictionary(p => p.Peer, p => p.Path);
             var open = new List<PeerId>();
             var asked = new int[Paths];
@@ -229,7 +229,7 @@ public class KademliaQueryTests
                 // On every path, a peer returns only peers from that path's own set.
                 var named = Enumerable.Range(0, 5).Select(_ => Peers.Number(10 + (random.Next(60) * Paths) + pathOf[peer])).ToList();
                 named.ForEach(p => pathOf.TryAdd(p, (NumberOf(p) - 10) % Paths));
-                ended = Perform(query.Handle(new QueryEvent.Answered(peer, named), now));
+                ended = Perform(query.Handle(new QueryEvent.Responded(peer, named), now));
             }
 
             // Each path runs to completion, even if another path found closer peers.
@@ -237,7 +237,7 @@ public class KademliaQueryTests
 
             bool Perform(IReadOnlyList<QueryEffect> effects)
             {
-                foreach (var ask in effects.OfType<QueryEffect.Ask>())
+                foreach (var ask in effects.OfType<QueryEffect.SendRequest>())
                 {
                     open.Add(ask.Peer);
                     asked[pathOf[ask.Peer]]++;
@@ -252,20 +252,20 @@ public class KademliaQueryTests
     {
         var now = Peers.Start;
         var query = new KademliaQuery(default, Peers.Number(0), Limits with { QueryTimeout = TimeSpan.FromSeconds(15) }, now);
-        Assert.Equal(3, query.Start(Enumerable.Range(1, 9).Select(Peers.Number), now).OfType<QueryEffect.Ask>().Count());
+        Assert.Equal(3, query.Start(Enumerable.Range(1, 9).Select(Peers.Number), now).OfType<QueryEffect.SendRequest>().Count());
         Assert.Equal(now.AddSeconds(10), query.NextTick);
         Assert.Empty(query.Handle(new QueryEvent.Tick(), now.AddSeconds(9)));
         var effects = query.Handle(new QueryEvent.Tick(), now.AddSeconds(10));
-        Assert.Equal((3, 3), (effects.OfType<QueryEffect.GiveUp>().Count(), effects.OfType<QueryEffect.Ask>().Count()));
+        Assert.Equal((3, 3), (effects.OfType<QueryEffect.CancelRequest>().Count(), effects.OfType<QueryEffect.SendRequest>().Count()));
         effects = query.Handle(new QueryEvent.Tick(), now.AddSeconds(15));
-        Assert.Equal(QueryEnd.TimedOut, Assert.IsType<QueryEffect.Finished>(effects[^1]).Why);
+        Assert.Equal(QueryEndReason.TimedOut, Assert.IsType<QueryEffect.Finished>(effects[^1]).Reason);
     }
 
     [Fact]
     public void Query_without_peers_finishes_immediately()
     {
         var query = new KademliaQuery(default, Peers.Number(0), Limits, Peers.Start);
-        Assert.Equal(QueryEnd.Converged, Assert.IsType<QueryEffect.Finished>(Assert.Single(query.Start([Peers.Number(0)], Peers.Start))).Why);
+        Assert.Equal(QueryEndReason.Converged, Assert.IsType<QueryEffect.Finished>(Assert.Single(query.Start([Peers.Number(0)], Peers.Start))).Reason);
     }
 
     private static List<PeerId> Some(Random random) => [.. Enumerable.Range(0, random.Next(0, 9)).Select(_ => Peers.Number(random.Next(300)))];

@@ -20,8 +20,8 @@ public class KademliaServerTests
         {
             Validators = new Dictionary<string, IRecordValidator> { ["t"] = new PlusValidator() },
             MaxRecordBytes = 100,
-            RequestsPerMinuteAndPeer = 20_000,
-            WritesPerMinuteAndPeer = 20_000,
+            RequestsPerMinutePerPeer = 20_000,
+            WritesPerMinutePerPeer = 20_000,
         },
         Peers.AddressOf
     );
@@ -30,7 +30,7 @@ public class KademliaServerTests
     {
         for (var i = 1; i < 60; i++)
         {
-            _server.Table = _server.Table.Seen(Peers.Number(i), null, Now).Table;
+            _server.Table = _server.Table.MarkSeen(Peers.Number(i), null, Now).Table;
         }
     }
 
@@ -40,7 +40,7 @@ public class KademliaServerTests
         var reply = _server.Handle(KademliaMessages.FindNode([1, 2, 3]), Sender, Now).Reply!;
         var named = KademliaMessages.FromWire(reply.CloserPeers, 100, 8);
         Assert.Equal(20, named.Count);
-        Assert.Equal(_server.Table.Closest(DhtKey.Of([1, 2, 3]), 21).Where(p => p != Sender).Take(20), named.Select(p => p.Peer));
+        Assert.Equal(_server.Table.GetClosest(DhtKey.From([1, 2, 3]), 21).Where(p => p != Sender).Take(20), named.Select(p => p.Peer));
         Assert.All(named, p => Assert.Equal(Peers.AddressOf(p.Peer), p.Addresses));
     }
 
@@ -108,12 +108,12 @@ public class KademliaServerTests
         var key = Peers.Multihash("x");
         Announce(Peers.Number(2), 1);
         Announce(Sender, 0);
-        Assert.Empty(_server.ProvidersOf(key, Now));
+        Assert.Empty(_server.GetKnownProviders(key, Now));
         Announce(Sender, 1);
         var reply = _server.Handle(KademliaMessages.GetProviders(key), Peers.Number(3), Now).Reply!;
         Assert.Equal(Sender.Bytes.ToArray(), Assert.Single(reply.ProviderPeers).Id.ToByteArray());
         _server.SetProvided(key, true);
-        Assert.Equal([Self, Sender], _server.ProvidersOf(key, Now).Select(p => p.Peer));
+        Assert.Equal([Self, Sender], _server.GetKnownProviders(key, Now).Select(p => p.Peer));
         Assert.NotNull(_server.Handle(KademliaMessages.AddProvider("short"u8, new(Sender, Peers.AddressOf(Sender))), Sender, Now).Refusal);
 
         void Announce(PeerId provider, int addresses)
@@ -161,8 +161,8 @@ public class KademliaServerTests
             new KademliaOptions
             {
                 Validators = new Dictionary<string, IRecordValidator> { ["t"] = new PlusValidator() },
-                RequestsPerMinuteAndPeer = 100,
-                WritesPerMinuteAndPeer = 10,
+                RequestsPerMinutePerPeer = 100,
+                WritesPerMinutePerPeer = 10,
             },
             Peers.AddressOf
         );

@@ -226,7 +226,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     [Fact]
     public async Task Peer_that_repeatedly_returns_invalid_records_is_excluded_and_its_closer_peers_are_ignored()
     {
-        var (a, dhtA) = Start(1, change: o => o with { ToleratedOffences = 2 });
+        var (a, dhtA) = Start(1, change: o => o with { MaxOffenses = 2 });
         var liar = _network.Add(2);
         var asked = 0;
         liar.Handle("/hyperspace/kad/1.0.0", async (stream, token) =>
@@ -238,7 +238,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
                 if (request.Type == Message.Types.MessageType.GetValue)
                 {
                     Interlocked.Increment(ref asked);
-                    reply.Record = KademliaMessages.RecordOf(request.Key.Span, "no plus"u8, Peers.Start);
+                    reply.Record = KademliaMessages.CreateRecord(request.Key.Span, "no plus"u8, Peers.Start);
                     reply.CloserPeers.Add(KademliaMessages.ToWire(new(Peers.Number(50), Peers.AddressOf(Peers.Number(50)))));
                 }
 

@@ -11,7 +11,7 @@ public class RoutingTableTests
 {
     private const int BucketSize = 4;
     private static readonly PeerId Self = Peers.Number(0);
-    private static readonly DhtKey SelfKey = DhtKey.Of(Self);
+    private static readonly DhtKey SelfKey = DhtKey.From(Self);
 
     /// <summary>Random operations on 150 peers. Kinds 0–5 mark the peer as seen, 6 marks it as failed, and 7 removes it.</summary>
     private static readonly Arbitrary<(int Peer, int Kind)[]> Steps = (from peer in Gen.Choose(0, 149) from kind in Gen.Choose(0, 7) select (peer, kind))
@@ -36,37 +36,37 @@ public class RoutingTableTests
         Prop.ForAll(Steps, Gen.Choose(0, 5000).ToArbitrary(), Gen.Choose(1, 30).ToArbitrary(), (steps, target, count) =>
         {
             var table = Run(steps);
-            var key = target == 0 ? SelfKey : DhtKey.Of(BitConverter.GetBytes(target));
-            return table.Closest(key, count).SequenceEqual(table.Entries.OrderBy(e => e.Key.DistanceTo(key)).Take(count).Select(e => e.Peer));
+            var key = target == 0 ? SelfKey : DhtKey.From(BitConverter.GetBytes(target));
+            return table.GetClosest(key, count).SequenceEqual(table.Entries.OrderBy(e => e.Key.DistanceTo(key)).Take(count).Select(e => e.Peer));
         });
 
     [Property(MaxTest = 60)]
     public Property New_peer_never_evicts_a_responsive_peer() => Prop.ForAll(Steps, Gen.Choose(200, 400).ToArbitrary(), (steps, newcomer) =>
         {
             var before = Run(steps);
-            var after = before.Seen(Peers.Number(newcomer), null, Peers.Start.AddDays(1));
-            return before.Entries.All(e => after.Table.Contains(e.Peer)) && after.Present == after.Table.Contains(Peers.Number(newcomer));
+            var after = before.MarkSeen(Peers.Number(newcomer), null, Peers.Start.AddDays(1));
+            return before.Entries.All(e => after.Table.Contains(e.Peer)) && after.IsPresent == after.Table.Contains(Peers.Number(newcomer));
         });
 
     [Fact]
     public void Full_bucket_replaces_its_least_recently_seen_peer_with_the_newest_candidate_on_failure()
     {
-        var crowd = Enumerable.Range(1, 100).Select(Peers.Number).Where(p => SelfKey.CommonPrefixLength(DhtKey.Of(p)) == 0).Take(BucketSize + 2).ToList();
+        var crowd = Enumerable.Range(1, 100).Select(Peers.Number).Where(p => SelfKey.CommonPrefixLength(DhtKey.From(p)) == 0).Take(BucketSize + 2).ToList();
         var table = new RoutingTable(SelfKey, new() { BucketSize = BucketSize });
         for (var i = 0; i < BucketSize; i++)
         {
-            table = table.Seen(crowd[i], null, Peers.Start.AddMinutes(i)).Table;
+            table = table.MarkSeen(crowd[i], null, Peers.Start.AddMinutes(i)).Table;
         }
 
-        table = table.Seen(crowd[0], null, Peers.Start.AddHours(1)).Table;
-        var first = table.Seen(crowd[^2], null, Peers.Start.AddHours(2));
-        var second = first.Table.Seen(crowd[^1], null, Peers.Start.AddHours(3));
-        Assert.False(second.Present);
+        table = table.MarkSeen(crowd[0], null, Peers.Start.AddHours(1)).Table;
+        var first = table.MarkSeen(crowd[^2], null, Peers.Start.AddHours(2));
+        var second = first.Table.MarkSeen(crowd[^1], null, Peers.Start.AddHours(3));
+        Assert.False(second.IsPresent);
         Assert.Equal(crowd[1], second.Questionable!.Peer);
-        table = second.Table.Failed(crowd[1]).Failed(crowd[1]);
+        table = second.Table.MarkFailed(crowd[1]).MarkFailed(crowd[1]);
         Assert.True(table.Contains(crowd[1]));
-        Assert.True(table.Seen(crowd[1], null, Peers.Start.AddHours(4)).Table.Failed(crowd[1]).Contains(crowd[1]));
-        table = table.Failed(crowd[1]);
+        Assert.True(table.MarkSeen(crowd[1], null, Peers.Start.AddHours(4)).Table.MarkFailed(crowd[1]).Contains(crowd[1]));
+        table = table.MarkFailed(crowd[1]);
         Assert.False(table.Contains(crowd[1]));
         Assert.True(table.Contains(crowd[^1]));
         Assert.Equal(BucketSize, table.Count);
@@ -75,7 +75,7 @@ public class RoutingTableTests
     [Property]
     public bool Distance_is_a_metric_and_agrees_with_the_common_prefix(int a, int b, int c)
     {
-        var (x, y, z) = (DhtKey.Of(BitConverter.GetBytes(a)), DhtKey.Of(BitConverter.GetBytes(b)), DhtKey.Of(BitConverter.GetBytes(c)));
+        var (x, y, z) = (DhtKey.From(BitConverter.GetBytes(a)), DhtKey.From(BitConverter.GetBytes(b)), DhtKey.From(BitConverter.GetBytes(c)));
         return x.DistanceTo(y) == y.DistanceTo(x)
             && (x.DistanceTo(x), x.CommonPrefixLength(x)) == (default, DhtKey.Bits)
             && x.DistanceTo(y).DistanceTo(y.DistanceTo(z)) == x.DistanceTo(z)
@@ -87,10 +87,10 @@ public class RoutingTableTests
     {
         var now = Peers.Start;
         var table = new RoutingTable(SelfKey, new());
-        var group = AddressBlock.Of(IPAddress.Parse("203.0.113.7"));
+        var group = AddressBlock.From(IPAddress.Parse("203.0.113.7"));
         for (var i = 1; i < 2000; i++)
         {
-            table = table.Seen(Peers.Number(i), group, now).Table;
+            table = table.MarkSeen(Peers.Number(i), group, now).Table;
         }
 
         Assert.Equal(3, table.Count);
@@ -99,21 +99,21 @@ public class RoutingTableTests
         // The rejected ids are not in the replacement queue either, so a free slot goes to a peer from another group.
         foreach (var entry in table.Entries.ToList())
         {
-            table = table.Removed(entry.Peer);
+            table = table.Remove(entry.Peer);
         }
 
         Assert.Equal(0, table.Count);
-        Assert.True(table.Seen(Peers.Number(5000), AddressBlock.Of(IPAddress.Parse("198.51.100.1")), now).Present);
+        Assert.True(table.MarkSeen(Peers.Number(5000), AddressBlock.From(IPAddress.Parse("198.51.100.1")), now).IsPresent);
     }
 
     [Fact]
     public void Peer_that_moves_into_a_full_IP_group_is_removed()
     {
-        var (crowded, other) = (AddressBlock.Of(IPAddress.Parse("203.0.113.7")), AddressBlock.Of(IPAddress.Parse("198.51.100.1")));
+        var (crowded, other) = (AddressBlock.From(IPAddress.Parse("203.0.113.7")), AddressBlock.From(IPAddress.Parse("198.51.100.1")));
         var table = new RoutingTable(SelfKey, new() { MaxPerIpGroup = 1 });
-        table = table.Seen(Peers.Number(1), crowded, Peers.Start).Table.Seen(Peers.Number(2), other, Peers.Start).Table;
-        Assert.False(table.Seen(Peers.Number(2), crowded, Peers.Start).Present);
-        Assert.True(table.Seen(Peers.Number(1), other, Peers.Start).Table.Count == 1);
+        table = table.MarkSeen(Peers.Number(1), crowded, Peers.Start).Table.MarkSeen(Peers.Number(2), other, Peers.Start).Table;
+        Assert.False(table.MarkSeen(Peers.Number(2), crowded, Peers.Start).IsPresent);
+        Assert.True(table.MarkSeen(Peers.Number(1), other, Peers.Start).Table.Count == 1);
     }
 
     [Theory]
@@ -131,8 +131,8 @@ public class RoutingTableTests
     [InlineData("::ffff:203.0.1.1", "203.0.2.2")]
     public void Nearby_addresses_share_an_IP_group_and_private_addresses_have_no_group(string address, string? neighbour)
     {
-        var group = AddressBlock.Of(IPAddress.Parse(address));
-        Assert.Equal(neighbour is null ? null : AddressBlock.Of(IPAddress.Parse(neighbour)), group);
+        var group = AddressBlock.From(IPAddress.Parse(address));
+        Assert.Equal(neighbour is null ? null : AddressBlock.From(IPAddress.Parse(neighbour)), group);
         Assert.Equal(neighbour is null, group is null);
     }
 
@@ -152,9 +152,9 @@ public class RoutingTableTests
             var peer = Peers.Number(number);
             table = kind switch
             {
-                6 => table.Failed(peer),
-                7 => table.Removed(peer),
-                _ => table.Seen(peer, GroupOf(number), now).Table,
+                6 => table.MarkFailed(peer),
+                7 => table.Remove(peer),
+                _ => table.MarkSeen(peer, GroupOf(number), now).Table,
             };
         }
 

@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Libp2p.Kademlia;
 
 public class ValueStoreTests
 {
-    private static readonly DhtKey Self = DhtKey.Of("self"u8);
+    private static readonly DhtKey Self = DhtKey.From("self"u8);
     private static readonly TimeSpan Ttl = TimeSpan.FromHours(48);
 
     [Property(MaxTest = 100)]

@@ -32,7 +32,7 @@ public class DnsMessageTests
     public void Query_matches_the_standard_wire_format()
     {
         var peer = New(1);
-        Assert.Equal("000000000001000000000000045F703270045F756470056C6F63616C00000C0001", Convert.ToHexString(new MdnsResponder(peer, Service, "a").Query()));
+        Assert.Equal("000000000001000000000000045F703270045F756470056C6F63616C00000C0001", Convert.ToHexString(new MdnsResponder(peer, Service, "a").CreateQuery()));
     }
 
     [Fact]
@@ -82,8 +82,8 @@ public class DnsMessageTests
     {
         var peer = New(1);
         var responder = new MdnsResponder(peer, Service, "a");
-        responder.Receive(responder.Query(), Source);
-        var answer = responder.Answer([Multiaddr.Parse("/ip4/192.168.1.2/tcp/4001")], Start)!;
+        responder.Receive(responder.CreateQuery(), Source);
+        var answer = responder.CreateResponse([Multiaddr.Parse("/ip4/192.168.1.2/tcp/4001")], Start)!;
         var cut = answer.AsSpan(0, at % answer.Length).ToArray();
         answer[at % answer.Length] = value;
         foreach (var message in (byte[][])[answer, cut])
@@ -107,20 +107,20 @@ public class DnsMessageTests
         var (us, them) = (New(1), New(2));
         var responder = new MdnsResponder(us, Service, "a");
         Multiaddr[] listening = [.. new[] { "/ip4/192.168.1.2/tcp/4001", "/ip4/8.8.8.8/tcp/4001", "/ip6/fe80::1/tcp/4001" }.Select(Multiaddr.Parse)];
-        Assert.Null(responder.Answer(listening, Start));
+        Assert.Null(responder.CreateResponse(listening, Start));
         var requester = new MdnsResponder(them, Service, "b");
-        Assert.Empty(responder.Receive(requester.Query(), Source));
-        var answer = responder.Answer(listening, Start)!;
+        Assert.Empty(responder.Receive(requester.CreateQuery(), Source));
+        var answer = responder.CreateResponse(listening, Start)!;
         var found = Assert.Single(requester.Receive(answer, Source));
         Assert.Equal(us, found.Peer);
         Assert.Equal([listening[0], listening[2]], found.Addresses);
         Assert.Empty(responder.Receive(answer, Source));
 
-        responder.Receive(requester.Query(), Source);
-        Assert.Equal(Start.AddSeconds(1), responder.AnswerDue);
-        Assert.Null(responder.Answer(listening, Start.AddSeconds(0.5)));
-        Assert.NotNull(responder.Answer(listening, Start.AddSeconds(1)));
-        Assert.Null(responder.AnswerDue);
+        responder.Receive(requester.CreateQuery(), Source);
+        Assert.Equal(Start.AddSeconds(1), responder.ResponseDueAt);
+        Assert.Null(responder.CreateResponse(listening, Start.AddSeconds(0.5)));
+        Assert.NotNull(responder.CreateResponse(listening, Start.AddSeconds(1)));
+        Assert.Null(responder.ResponseDueAt);
     }
 
     [Fact]

@@ -44,7 +44,7 @@ public class MultistreamTests
     [Fact]
     public void Token_of_1024_bytes_is_accepted_and_a_longer_token_is_rejected_at_its_length_prefix()
     {
-        var longest = "/" + new string('x', SwitchLimits.MultistreamBytes - 2);
+        var longest = "/" + new string('x', SwitchLimits.MaxMultistreamTokenBytes - 2);
         Assert.Equal((longest, longest), Run(new MultistreamDialer([longest]), new MultistreamListener(p => p == longest)));
         Assert.Throws<ArgumentException>(() => new MultistreamDialer([longest + "x"]).Start());
         Assert.Throws<MultistreamException>(() => Feed(new MultistreamListener(_ => true), [0x81, 0x08]));
@@ -55,7 +55,7 @@ public class MultistreamTests
     {
         var writer = new ArrayBufferWriter<byte>();
         MultistreamToken.Write(writer, MultistreamNegotiation.Header);
-        for (var i = 0; i < SwitchLimits.MultistreamProposals; i++)
+        for (var i = 0; i < SwitchLimits.MaxMultistreamProposals; i++)
         {
             MultistreamToken.Write(writer, $"/p/{i}");
         }
@@ -115,7 +115,7 @@ public class MultistreamTests
         while (bytes.Length > 0)
         {
             // Sometimes feed one byte less than requested, because chunks can have any size.
-            var take = Math.Min(bytes.Length, Math.Max(1, side.Wanted - bytes.Length % 2));
+            var take = Math.Min(bytes.Length, Math.Max(1, side.BytesNeeded - bytes.Length % 2));
             var step = side.Receive(bytes[..take]);
             bytes = bytes[take..];
             send.AddRange(step.Send.ToArray());

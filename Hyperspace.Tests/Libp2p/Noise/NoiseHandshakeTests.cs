@@ -130,7 +130,7 @@ public class NoiseHandshakeTests : IDisposable
 
     private static async Task<byte[]> ReadAllAsync(NoiseSession session, byte[] bytes)
     {
-        using var channel = new SecureChannel(new ClearChannel(new MemoryStream(bytes)), session);
+        using var channel = new SecureChannel(new PlaintextChannel(new MemoryStream(bytes)), session);
         var received = new MemoryStream();
 
         // Read a few bytes at a time first, as muxer negotiation does, and then frame by frame.

@@ -39,7 +39,7 @@ public class PerfServiceTests
     }
 
     [Theory]
-    [InlineData(8, PerfService.MaxDownload + 1)]
+    [InlineData(8, PerfService.MaxDownloadBytes + 1)]
     [InlineData(3, 0UL)]
     public async Task Invalid_request_resets_the_stream(int length, ulong wanted)
     {

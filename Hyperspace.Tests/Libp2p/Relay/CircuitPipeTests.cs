@@ -24,7 +24,7 @@ public class CircuitPipeTests
         Assert.False(running.IsCompleted);
         await WriteAsync(b, data);
         Assert.Equal(data, await a.ReadToEndAsync());
-        Assert.Equal(CircuitEnd.Closed, await running.WaitAsync(TestSwitch.Timeout));
+        Assert.Equal(CircuitEndReason.Closed, await running.WaitAsync(TestSwitch.Timeout));
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public class CircuitPipeTests
         time.Advance(TimeSpan.FromMinutes(1));
         Assert.False(running.IsCompleted);
         time.Advance(TimeSpan.FromMinutes(1));
-        Assert.Equal(CircuitEnd.TimeLimit, await running.WaitAsync(TestSwitch.Timeout));
+        Assert.Equal(CircuitEndReason.TimeLimit, await running.WaitAsync(TestSwitch.Timeout));
         await Assert.ThrowsAnyAsync<IOException>(() => writing);
     }
 

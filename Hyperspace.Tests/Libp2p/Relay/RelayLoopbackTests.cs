@@ -22,11 +22,11 @@ public class RelayLoopbackTests
         var data = Bytes(50_000);
         Assert.Equal(data, await dialer.EchoLimitedAsync(target.PeerId, data));
         Assert.True(dialer.ConnectionTo(target.PeerId).Limited);
-        await Eventually.TrueAsync(() => target.Switch.ConnectionsOf(dialer.PeerId) is [{ Limited: true, Inbound: true }]);
+        await Eventually.TrueAsync(() => target.Switch.GetConnections(dialer.PeerId) is [{ Limited: true, Inbound: true }]);
         Assert.Equal((1, 1), (service.ReservationCount, service.CircuitCount));
 
         await dialer.Switch.DisconnectAsync(target.PeerId);
-        await Eventually.TrueAsync(() => service.CircuitCount == 0 && target.Switch.ConnectionsOf(dialer.PeerId).Count == 0);
+        await Eventually.TrueAsync(() => service.CircuitCount == 0 && target.Switch.GetConnections(dialer.PeerId).Count == 0);
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public class RelayLoopbackTests
         Assert.Equal(20_000, (await dialer.EchoLimitedAsync(target.PeerId, Bytes(20_000))).Length);
         await Assert.ThrowsAnyAsync<IOException>(() => dialer.EchoLimitedAsync(target.PeerId, Bytes(40_000)));
         await Eventually.TrueAsync(() =>
-            service.CircuitCount == 0 && dialer.Switch.ConnectionsOf(target.PeerId).Count == 0 && target.Switch.ConnectionsOf(dialer.PeerId).Count == 0
+            service.CircuitCount == 0 && dialer.Switch.GetConnections(target.PeerId).Count == 0 && target.Switch.GetConnections(dialer.PeerId).Count == 0
         );
         Assert.Equal(1, service.ReservationCount);
     }
@@ -76,7 +76,7 @@ public class RelayLoopbackTests
         await using var dialer = await RelayPeer.StartAsync();
         await dialer.Switch.DialAsync(await target.ListenAtAsync(relay.Address));
         await Eventually.TrueAsync(() =>
-            service.CircuitCount == 0 && dialer.Switch.ConnectionsOf(target.PeerId).Count == 0 && target.Switch.ConnectionsOf(dialer.PeerId).Count == 0
+            service.CircuitCount == 0 && dialer.Switch.GetConnections(target.PeerId).Count == 0 && target.Switch.GetConnections(dialer.PeerId).Count == 0
         );
     }
 
@@ -154,15 +154,15 @@ public class RelayLoopbackTests
     {
         var (first, service) = await RelayPeer.StartRelayAsync();
         await using var peer = await RelayPeer.StartAsync();
-        await using var keeper = new RelayReservations(peer.Switch, [first.Address]);
-        keeper.Want(true);
+        await using var keeper = new RelayReservationManager(peer.Switch, [first.Address]);
+        keeper.SetEnabled(true);
         await Eventually.TrueAsync(() => service.ReservationCount == 1);
         await first.Switch.DisconnectAsync(peer.PeerId);
         await Eventually.TrueAsync(() => service.ReservationCount == 0);
         await Eventually.TrueAsync(() => service.ReservationCount == 1 && peer.Switch.ListenAddresses.Count == 1);
-        keeper.Want(false);
+        keeper.SetEnabled(false);
         await Eventually.TrueAsync(() => peer.Switch.ListenAddresses.Count == 0);
-        keeper.Want(true);
+        keeper.SetEnabled(true);
         await Eventually.TrueAsync(() => peer.Switch.ListenAddresses.Count == 1);
         await first.DisposeAsync();
         await Eventually.TrueAsync(() => peer.Switch.ListenAddresses.Count == 0);

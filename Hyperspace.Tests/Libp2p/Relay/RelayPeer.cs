@@ -44,7 +44,7 @@ internal static class RelayPeer
     }
 
     /// <summary>Returns the connection to a peer, and asserts that there is exactly one.</summary>
-    internal static PeerConnection ConnectionTo(this TestSwitch from, PeerId to) => Assert.Single(from.Switch.ConnectionsOf(to));
+    internal static PeerConnection ConnectionTo(this TestSwitch from, PeerId to) => Assert.Single(from.Switch.GetConnections(to));
 
     private static async Task<TestSwitch> StartAsync(bool hidden)
     {

@@ -85,7 +85,7 @@ public class RelayServiceTests
         foreach (
             var answer in (StreamHandler[])
                 [
-                    (stop, ct) => stop.WriteAsync(RelayMessages.StopStatus(RelayStatus.PermissionDenied).ToLengthPrefixed(), ct).AsTask(),
+                    (stop, ct) => stop.WriteAsync(RelayMessages.CreateStopStatus(RelayStatus.PermissionDenied).ToLengthPrefixed(), ct).AsTask(),
                     (stop, ct) => stop.WriteAsync(new StopMessage().ToLengthPrefixed(), ct).AsTask(),
                     (stop, ct) => stop.WriteAsync(new byte[] { 9, 9, 9 }, ct).AsTask(),
                     (stop, ct) => Task.CompletedTask,
@@ -115,7 +115,7 @@ public class RelayServiceTests
         target.Switch.Handle(RelayMessages.StopProtocol, async (stop, ct) =>
         {
             await RelayMessages.ReadAsync(stop, StopMessage.Parser, ct);
-            await stop.WriteAsync(RelayMessages.StopStatus(RelayStatus.Ok).ToLengthPrefixed(), ct);
+            await stop.WriteAsync(RelayMessages.CreateStopStatus(RelayStatus.Ok).ToLengthPrefixed(), ct);
             arrived.SetResult(await CountUntilBrokenAsync(stop));
         });
         Assert.Equal(RelayStatus.Ok, await AskAsync(target, relay, Reserve));
@@ -142,7 +142,7 @@ public class RelayServiceTests
         target.Switch.Handle(RelayMessages.StopProtocol, async (stop, ct) =>
         {
             await RelayMessages.ReadAsync(stop, StopMessage.Parser, ct);
-            await stop.WriteAsync(RelayMessages.StopStatus(RelayStatus.Ok).ToLengthPrefixed(), ct);
+            await stop.WriteAsync(RelayMessages.CreateStopStatus(RelayStatus.Ok).ToLengthPrefixed(), ct);
             await release.Task.WaitAsync(ct);
         });
         Assert.Equal(RelayStatus.Ok, await AskAsync(target, relay, Reserve));
@@ -203,7 +203,7 @@ public class RelayServiceTests
         relay.Switch.Handle(RelayMessages.HopProtocol, async (hop, ct) =>
         {
             await RelayMessages.ReadAsync(hop, HopMessage.Parser, ct);
-            var answer = RelayMessages.HopStatus(RelayStatus.Ok);
+            var answer = RelayMessages.CreateHopStatus(RelayStatus.Ok);
             var expires = DateTimeOffset.UtcNow.AddHours(1);
             answer.Reservation = new Reservation
             {

@@ -32,7 +32,7 @@ public class RelayTableTests
         Assert.Equal(1, table.CountReservations(Start.AddMinutes(18)));
         Assert.True(table.HasReservation(Peers[0], second.AddTicks(-1)));
         Assert.False(table.HasReservation(Peers[0], second));
-        Assert.Equal(RelayStatus.NoReservation, table.Begin(Peers[1], Peers[0], "b", second, out _));
+        Assert.Equal(RelayStatus.NoReservation, table.OpenCircuit(Peers[1], Peers[0], "b", second, out _));
     }
 
     [Fact]
@@ -54,7 +54,7 @@ public class RelayTableTests
         var table = new RelayTable(Small with { RequestsPerMinutePerIp = 10 });
         var answers = Enumerable.Range(0, 1000).Select(_ => table.Reserve(Peers[0], "a", Start, out var _)).ToArray();
         Assert.Equal(10, answers.Count(a => a == RelayStatus.Ok));
-        Assert.Equal(RelayStatus.ResourceLimitExceeded, table.Begin(Peers[1], Peers[0], "a", Start, out _));
+        Assert.Equal(RelayStatus.ResourceLimitExceeded, table.OpenCircuit(Peers[1], Peers[0], "a", Start, out _));
         Assert.Equal(RelayStatus.Ok, table.Reserve(Peers[1], "b", Start, out _));
         Assert.Equal(RelayStatus.Ok, table.Reserve(Peers[0], "a", Start.AddMinutes(1), out _));
     }
@@ -64,9 +64,9 @@ public class RelayTableTests
     {
         var table = new RelayTable(Small);
         table.Reserve(Peers[0], "a", Start, out _);
-        Assert.Equal(RelayStatus.PermissionDenied, table.Begin(Peers[0], Peers[0], "a", Start, out _));
-        table.PeerGone(Peers[0]);
-        Assert.Equal(RelayStatus.NoReservation, table.Begin(Peers[1], Peers[0], "a", Start, out _));
+        Assert.Equal(RelayStatus.PermissionDenied, table.OpenCircuit(Peers[0], Peers[0], "a", Start, out _));
+        table.RemoveReservation(Peers[0]);
+        Assert.Equal(RelayStatus.NoReservation, table.OpenCircuit(Peers[1], Peers[0], "a", Start, out _));
     }
 
     /// <summary>
@@ -89,17 +89,17 @@ public class RelayTableTests
                     case 0 when table.Reserve(x, ip, now, out var expires) == RelayStatus.Ok:
                         reserved[x] = (ip, expires);
                         break;
-                    case 1 when table.Begin(x, y, ip, now, out var circuit) == RelayStatus.Ok:
+                    case 1 when table.OpenCircuit(x, y, ip, now, out var circuit) == RelayStatus.Ok:
                         Assert.True(reserved.TryGetValue(y, out var r) && r.Expires > now);
                         Assert.NotEqual(x, y);
                         open.Add(circuit!);
                         break;
                     case 2 when open.Count > 0:
-                        table.End(open[b % open.Count]);
+                        table.CloseCircuit(open[b % open.Count]);
                         open.RemoveAt(b % open.Count);
                         break;
                     case 3:
-                        table.PeerGone(x);
+                        table.RemoveReservation(x);
                         reserved.Remove(x);
                         break;
                     case 4:
@@ -129,14 +129,14 @@ public class RelayTableTests
     [Property]
     public bool Refresh_is_due_before_expiry_but_no_sooner_than_one_second(uint secondsLeft)
     {
-        var wait = RelayReservation.RefreshAfter(Start, Start.AddSeconds(secondsLeft % 10_000_000));
+        var wait = RelayReservation.GetRefreshDelay(Start, Start.AddSeconds(secondsLeft % 10_000_000));
         return wait >= TimeSpan.FromSeconds(1) && (wait < TimeSpan.FromSeconds(secondsLeft % 10_000_000) || wait == TimeSpan.FromSeconds(1));
     }
 
     [Fact]
     public void Rate_limiter_bounds_its_keys_and_evicts_idle_keys()
     {
-        var rates = new RequestRates<int>(2, 100);
+        var rates = new KeyedRateLimiter<int>(2, 100);
         Assert.All(Enumerable.Range(0, 100), k => Assert.True(rates.TryTake(k, Start)));
         Assert.False(rates.TryTake(100, Start));
         Assert.Equal(100, rates.Count);

@@ -56,7 +56,7 @@ public sealed class ReservationVoucherTests : IDisposable
             answer.Reservation.Addrs.Add(ByteString.CopyFrom(bytes));
         }
 
-        var reservation = RelayReservation.Read(answer, _relay.PeerId, _peer.PeerId, Now);
+        var reservation = RelayReservation.FromResponse(answer, _relay.PeerId, _peer.PeerId, Now);
         Assert.Equal([address.WithPeer(_relay.PeerId)], reservation.Addresses);
         Assert.Equal(new RelayLimit(TimeSpan.FromMinutes(2), 128 * 1024), reservation.Limit);
         Assert.Equal(Now.AddHours(1), reservation.Expires);
@@ -79,18 +79,18 @@ public sealed class ReservationVoucherTests : IDisposable
             Change(a => a.Reservation.Voucher = ByteString.CopyFrom(new ReservationVoucher(_relay.PeerId, _other.PeerId, Now.AddHours(1)).Seal(_relay))),
             Change(a => a.Reservation.Voucher = ByteString.CopyFrom(new ReservationVoucher(_relay.PeerId, _peer.PeerId, Now.AddHours(1)).Seal(_other))),
         ];
-        Assert.All(bad, a => Assert.Throws<RelayProtocolException>(() => RelayReservation.Read(a, _relay.PeerId, _peer.PeerId, Now)));
+        Assert.All(bad, a => Assert.Throws<RelayProtocolException>(() => RelayReservation.FromResponse(a, _relay.PeerId, _peer.PeerId, Now)));
         var refused = new HopMessage { Type = HopMessage.Types.Type.Status, Status = 999 };
-        Assert.Equal(999, (int)Assert.Throws<RelayRefusedException>(() => RelayReservation.Read(refused, _relay.PeerId, _peer.PeerId, Now)).Status);
+        Assert.Equal(999, (int)Assert.Throws<RelayRefusedException>(() => RelayReservation.FromResponse(refused, _relay.PeerId, _peer.PeerId, Now)).Status);
     }
 
     [Fact]
     public void Circuit_address_is_parsed_only_with_exactly_one_relay()
     {
         var relay = $"/ip4/192.0.2.1/tcp/4001/p2p/{_relay.PeerId}";
-        Assert.True(CircuitAddress.TryRead(Multiaddr.Parse($"{relay}/p2p-circuit/p2p/{_peer.PeerId}"), out var whole));
+        Assert.True(CircuitAddress.TryParse(Multiaddr.Parse($"{relay}/p2p-circuit/p2p/{_peer.PeerId}"), out var whole));
         Assert.Equal(new CircuitAddress(_relay.PeerId, Multiaddr.Parse(relay), _peer.PeerId), whole);
-        Assert.True(CircuitAddress.TryRead(Multiaddr.Parse($"/p2p/{_relay.PeerId}/p2p-circuit"), out var bare));
+        Assert.True(CircuitAddress.TryParse(Multiaddr.Parse($"/p2p/{_relay.PeerId}/p2p-circuit"), out var bare));
         Assert.Equal(new CircuitAddress(_relay.PeerId, null, null), bare);
         Assert.All(
             (string[])
@@ -101,7 +101,7 @@ public sealed class ReservationVoucherTests : IDisposable
                     $"{relay}/p2p-circuit/p2p/{_peer.PeerId}/p2p-circuit",
                     $"{relay}/p2p-circuit/tcp/1",
                 ],
-            a => Assert.False(CircuitAddress.TryRead(Multiaddr.Parse(a), out _))
+            a => Assert.False(CircuitAddress.TryParse(Multiaddr.Parse(a), out _))
         );
     }
 

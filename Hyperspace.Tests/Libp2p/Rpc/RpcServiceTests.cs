@@ -111,7 +111,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
         var produced = 0;
         _server.Handle("flood", (_, token) => FloodAsync(() => Interlocked.Increment(ref produced), token));
         await using var stream = await _caller.OpenStreamAsync(_callee.LocalPeer, [RpcService.ProtocolId]);
-        await stream.WriteAsync(RpcFrames.Request("flood", default, TimeSpan.FromSeconds(30), null));
+        await stream.WriteAsync(RpcFrames.EncodeRequest("flood", default, TimeSpan.FromSeconds(30), null));
 
         // The pipe holds 256 KiB, so the handler blocks after a few 50,000-byte frames and resumes as they are read.
         await Eventually.TrueAsync(() => Volatile.Read(ref produced) >= 5);
@@ -130,8 +130,8 @@ public sealed class RpcServiceTests : IAsyncLifetime
     {
         _server.Handle("echo", (call, _) => One(call.Payload));
         await using var stream = await _caller.OpenStreamAsync(_callee.LocalPeer, [RpcService.ProtocolId]);
-        await stream.WriteAsync(RpcFrames.Request("echo", "yes"u8.ToArray(), TimeSpan.FromSeconds(30), null));
-        byte[] expected = [.. RpcFrames.Payload("yes"u8.ToArray()), .. RpcFrames.End()];
+        await stream.WriteAsync(RpcFrames.EncodeRequest("echo", "yes"u8.ToArray(), TimeSpan.FromSeconds(30), null));
+        byte[] expected = [.. RpcFrames.EncodePayload("yes"u8.ToArray()), .. RpcFrames.EncodeEnd()];
         var answer = new byte[100];
         Assert.Equal(expected, answer[..await stream.ReadAsync(answer).AsTask().WaitAsync(Timeout)]);
         Assert.Equal(0, await stream.ReadAsync(answer).AsTask().WaitAsync(Timeout));
@@ -179,8 +179,8 @@ public sealed class RpcServiceTests : IAsyncLifetime
         _callee.Handle(RpcService.ProtocolId, async (stream, token) =>
         {
             await stream.WriteAsync(Convert.FromHexString("04fa3e0101"), token); // field 1007
-            await stream.WriteAsync(RpcFrames.Payload("yes"u8.ToArray()), token);
-            await stream.WriteAsync(RpcFrames.End(), token);
+            await stream.WriteAsync(RpcFrames.EncodePayload("yes"u8.ToArray()), token);
+            await stream.WriteAsync(RpcFrames.EncodeEnd(), token);
         });
         var answer = await _client.CallUnaryAsync(_callee.LocalPeer, "any", default, TimeSpan.FromSeconds(5));
         Assert.Equal("yes", Encoding.UTF8.GetString(answer.Span));
@@ -189,7 +189,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     [Fact]
     public async Task Truncated_response_returns_Unavailable_and_malformed_response_returns_Internal()
     {
-        _callee.Handle(RpcService.ProtocolId, async (stream, token) => await stream.WriteAsync(RpcFrames.Payload(new byte[3]), token));
+        _callee.Handle(RpcService.ProtocolId, async (stream, token) => await stream.WriteAsync(RpcFrames.EncodePayload(new byte[3]), token));
         var e = await Assert.ThrowsAsync<RpcException>(() => _client.CallUnaryAsync(_callee.LocalPeer, "any", default, TimeSpan.FromSeconds(5)));
         Assert.Equal(RpcStatus.Unavailable, e.Status);
         _callee.Handle(RpcService.ProtocolId, async (stream, token) => await stream.WriteAsync(new byte[] { 2, 0xff, 0xff }, token));

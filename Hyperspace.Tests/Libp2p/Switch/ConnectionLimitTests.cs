@@ -93,7 +93,7 @@ public class ConnectionLimitTests
             {
                 HighWater = 4,
                 LowWater = 2,
-                ConnectionGrace = TimeSpan.Zero,
+                ConnectionGracePeriod = TimeSpan.Zero,
                 TrimInterval = TimeSpan.FromMilliseconds(20),
             }
         );
@@ -149,7 +149,7 @@ public class ConnectionLimitTests
         await using var bob = await TestSwitch.StartAsync();
         alice.Switch.AddAddresses(bob.PeerId, [Multiaddr.FromTcp((IPEndPoint)deaf.LocalEndPoint!), bob.Address]);
         Assert.Equal([1], await alice.EchoAsync(bob.PeerId, [1]));
-        Assert.Equal(bob.Address.WithoutPeer(), Assert.Single(alice.Switch.ConnectionsOf(bob.PeerId)).RemoteAddress);
+        Assert.Equal(bob.Address.WithoutPeer(), Assert.Single(alice.Switch.GetConnections(bob.PeerId)).RemoteAddress);
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public class ConnectionLimitTests
             Interlocked.Decrement(ref running);
         };
         await using var alice = await TestSwitch.StartAsync(o => o with { MaxDials = 3 });
-        alice.Switch.Use(new MemoryTransport(network));
+        alice.Switch.AddTransport(new MemoryTransport(network));
         var dials = Enumerable.Range(1, 20).Select(i => alice.Switch.DialAsync(Multiaddr.Parse($"/ip4/127.0.0.1/udp/{i}"))).ToArray();
         await Eventually.TrueAsync(() => Volatile.Read(ref running) == 3);
         held.SetResult();
@@ -187,7 +187,7 @@ public class ConnectionLimitTests
             await alice.Switch.DialAsync(bob.Address);
             var closing = alice.Switch.DisconnectAsync(bob.PeerId);
             await alice.Switch.DialAsync(bob.Address);
-            Assert.Contains(alice.Switch.ConnectionsOf(bob.PeerId), c => c.IsUsable);
+            Assert.Contains(alice.Switch.GetConnections(bob.PeerId), c => c.IsUsable);
             await closing;
             Assert.Equal([1], await alice.EchoAsync(bob.PeerId, [1]));
             await alice.Switch.DisconnectAsync(bob.PeerId);
@@ -204,9 +204,9 @@ public class ConnectionLimitTests
             await Task.WhenAll(alice.Switch.DialAsync(bob.Address), bob.Switch.DialAsync(alice.Address));
             Assert.Equal([1], await alice.EchoAsync(bob.PeerId, [1]));
             Assert.Equal([2], await bob.EchoAsync(alice.PeerId, [2]));
-            Assert.InRange(alice.Switch.ConnectionsOf(bob.PeerId).Count, 1, 2);
+            Assert.InRange(alice.Switch.GetConnections(bob.PeerId).Count, 1, 2);
             await Task.WhenAll(alice.Switch.DisconnectAsync(bob.PeerId), bob.Switch.DisconnectAsync(alice.PeerId));
-            await Eventually.TrueAsync(() => alice.Switch.ConnectionsOf(bob.PeerId).Count == 0 && bob.Switch.ConnectionsOf(alice.PeerId).Count == 0);
+            await Eventually.TrueAsync(() => alice.Switch.GetConnections(bob.PeerId).Count == 0 && bob.Switch.GetConnections(alice.PeerId).Count == 0);
         }
     }
 
@@ -230,15 +230,15 @@ public class ConnectionLimitTests
         var (toAlice, toBob) = (Multiaddr.Parse("/ip4/127.0.0.1/udp/1"), Multiaddr.Parse("/ip4/127.0.0.1/udp/2"));
         foreach (var (peer, address) in ((TestSwitch, Multiaddr)[])[(alice, toAlice), (bob, toBob)])
         {
-            peer.Switch.Use(new MemoryTransport(network));
+            peer.Switch.AddTransport(new MemoryTransport(network));
             await peer.Switch.ListenAsync(address);
         }
 
         await Task.WhenAll(alice.Switch.DialAsync(toBob.WithPeer(bob.PeerId)), bob.Switch.DialAsync(toAlice.WithPeer(alice.PeerId)));
-        await Eventually.TrueAsync(() => alice.Switch.ConnectionsOf(bob.PeerId).Count == 2 && bob.Switch.ConnectionsOf(alice.PeerId).Count == 2);
+        await Eventually.TrueAsync(() => alice.Switch.GetConnections(bob.PeerId).Count == 2 && bob.Switch.GetConnections(alice.PeerId).Count == 2);
         await alice.UntilIdentifiedAsync(bob.PeerId);
-        await alice.Switch.ConnectionsOf(bob.PeerId)[0].CloseAsync();
-        await Eventually.TrueAsync(() => alice.Switch.ConnectionsOf(bob.PeerId).Count == 1 && bob.Switch.ConnectionsOf(alice.PeerId).Count == 1);
+        await alice.Switch.GetConnections(bob.PeerId)[0].CloseAsync();
+        await Eventually.TrueAsync(() => alice.Switch.GetConnections(bob.PeerId).Count == 1 && bob.Switch.GetConnections(alice.PeerId).Count == 1);
         Assert.Equal([1], await alice.EchoAsync(bob.PeerId, [1]));
         Assert.Equal([2], await bob.EchoAsync(alice.PeerId, [2]));
         Assert.DoesNotContain(alice.News, n => n.StartsWith("disconnected", StringComparison.Ordinal));
@@ -259,7 +259,7 @@ public class ConnectionLimitTests
         Assert.Contains("/late/1", alice.Switch.Find(bob.PeerId)!.Protocols);
     }
 
-    private static int Port(TestSwitch peer) => int.Parse(peer.Address.ValueOf("tcp")!, System.Globalization.CultureInfo.InvariantCulture);
+    private static int Port(TestSwitch peer) => int.Parse(peer.Address.GetValue("tcp")!, System.Globalization.CultureInfo.InvariantCulture);
 
     private static async Task<Socket> ConnectFromAsync(string local, int port)
     {

@@ -25,7 +25,7 @@ public class ConnectionTrimmerTests
             ))
             .ToArray();
         var low = Math.Max(0, high - below);
-        var closed = ConnectionTrimmer.Choose(all, high, low, Grace).ToHashSet();
+        var closed = ConnectionTrimmer.SelectConnectionsToClose(all, high, low, Grace).ToHashSet();
         if (all.Length <= high)
         {
             return closed.Count == 0;
@@ -50,7 +50,7 @@ public class ConnectionTrimmerTests
             Candidate("limited", limited: true, value: 100, streams: 9),
             Candidate("protected", needed: true, idle: 9999),
         ];
-        Assert.Equal(["limited", "idle", "fresh", "busy", "tagged"], ConnectionTrimmer.Choose(all, 5, 0, Grace));
+        Assert.Equal(["limited", "idle", "fresh", "busy", "tagged"], ConnectionTrimmer.SelectConnectionsToClose(all, 5, 0, Grace));
     }
 
     [Fact]
@@ -64,10 +64,10 @@ public class ConnectionTrimmerTests
         tags.Protect(keys.PeerId, "mesh", true);
         tags.Protect(keys.PeerId, "relay", true);
         tags.Protect(keys.PeerId, "mesh", false);
-        Assert.Equal((15, true), tags.Of(keys.PeerId));
+        Assert.Equal((15, true), tags.Get(keys.PeerId));
         tags.Protect(keys.PeerId, "relay", false);
         tags.Set(keys.PeerId, "mesh", 0);
-        Assert.Equal((5, false), tags.Of(keys.PeerId));
+        Assert.Equal((5, false), tags.Get(keys.PeerId));
     }
 
     private static (bool, int, int, TimeSpan) Worth(TrimCandidate<int> c) => (!c.Limited, c.Value, c.Streams, -c.Idle);

@@ -21,19 +21,19 @@ public class DialingTests
     public void Backoff_doubles_with_each_failure_and_resets_on_success()
     {
         var backoff = new DialBackoff(First, Cap, 100, _time, () => 0.999999);
-        Assert.Equal(TimeSpan.Zero, backoff.WaitFor(_peer, At(1)));
+        Assert.Equal(TimeSpan.Zero, backoff.GetRemainingDelay(_peer, At(1)));
         foreach (var seconds in (int[])[1, 2, 4, 8])
         {
-            backoff.Failed(_peer, At(1));
-            Assert.Equal(seconds, backoff.WaitFor(_peer, At(1)).TotalSeconds, 0.01);
+            backoff.RecordFailure(_peer, At(1));
+            Assert.Equal(seconds, backoff.GetRemainingDelay(_peer, At(1)).TotalSeconds, 0.01);
             _time.Advance(TimeSpan.FromSeconds(seconds));
-            Assert.Equal(TimeSpan.Zero, backoff.WaitFor(_peer, At(1)));
+            Assert.Equal(TimeSpan.Zero, backoff.GetRemainingDelay(_peer, At(1)));
         }
 
-        backoff.Failed(_peer, At(1));
-        backoff.Failed(_peer, At(2));
-        backoff.Succeeded(_peer);
-        Assert.Equal((TimeSpan.Zero, 0), (backoff.WaitFor(_peer, At(1)), backoff.Count));
+        backoff.RecordFailure(_peer, At(1));
+        backoff.RecordFailure(_peer, At(2));
+        backoff.RecordSuccess(_peer);
+        Assert.Equal((TimeSpan.Zero, 0), (backoff.GetRemainingDelay(_peer, At(1)), backoff.Count));
     }
 
     [Property]
@@ -41,7 +41,7 @@ public class DialingTests
     {
         var backoff = new DialBackoff(First, Cap, 100, _time, () => 0);
         var n = Math.Max(1, (int)failures);
-        var wait = backoff.WaitAfter(n, draw / 65536.0);
+        var wait = backoff.ComputeDelay(n, draw / 65536.0);
         var whole = TimeSpan.FromSeconds(Math.Min(Cap.TotalSeconds, Math.Pow(2, n - 1)));
         return wait >= whole / 2 && wait <= whole && wait <= Cap;
     }
@@ -52,12 +52,12 @@ public class DialingTests
         var backoff = new DialBackoff(First, Cap, 3, _time, () => 0);
         for (var port = 1; port <= 5; port++)
         {
-            backoff.Failed(_peer, At(port));
+            backoff.RecordFailure(_peer, At(port));
         }
 
         Assert.Equal(3, backoff.Count);
-        Assert.Equal(TimeSpan.Zero, backoff.WaitFor(_peer, At(2)));
-        Assert.True(backoff.WaitFor(_peer, At(3)) > TimeSpan.Zero);
+        Assert.Equal(TimeSpan.Zero, backoff.GetRemainingDelay(_peer, At(2)));
+        Assert.True(backoff.GetRemainingDelay(_peer, At(3)) > TimeSpan.Zero);
     }
 
     [Property]
@@ -77,7 +77,7 @@ public class DialingTests
                     )
             )
             .ToArray();
-        var ordered = DialOrder.Of(addresses).ToArray();
+        var ordered = DialOrder.Sort(addresses).ToArray();
         var expected = addresses
             .Where((_, i) => kinds[i] % 4 == 3)
             .Concat(addresses.Where((_, i) => kinds[i] % 4 is 1 or 2))

@@ -15,7 +15,7 @@ public class InboundGateTests
     public void Burst_of_twice_the_rate_is_allowed_and_then_the_rate_is_enforced()
     {
         var time = new FakeTimeProvider();
-        var gate = new InboundGate(new InboundLimits(5, 100), Plenty, time);
+        var gate = new InboundConnectionLimiter(new InboundLimits(5, 100), Plenty, time);
         Assert.Equal(10, Enumerable.Range(0, 30).Count(_ => gate.TryEnter(null)));
         time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(5, Enumerable.Range(0, 30).Count(_ => gate.TryEnter(null)));
@@ -26,7 +26,7 @@ public class InboundGateTests
     [Fact]
     public void Concurrent_upgrades_do_not_exceed_the_limit()
     {
-        var gate = new InboundGate(new InboundLimits(100, 2), Plenty, new FakeTimeProvider());
+        var gate = new InboundConnectionLimiter(new InboundLimits(100, 2), Plenty, new FakeTimeProvider());
         Assert.True(gate.TryEnter(Here));
         Assert.True(gate.TryEnter(null));
         Assert.False(gate.TryEnter(There));
@@ -38,7 +38,7 @@ public class InboundGateTests
     public void IP_that_exhausts_its_quota_does_not_affect_other_IPs()
     {
         var time = new FakeTimeProvider();
-        var gate = new InboundGate(new InboundLimits(100, 10), new InboundLimits(5, 3), time);
+        var gate = new InboundConnectionLimiter(new InboundLimits(100, 10), new InboundLimits(5, 3), time);
         Assert.Equal(3, Enumerable.Range(0, 1000).Count(_ => gate.TryEnter(Here)));
         Assert.Equal(3, Enumerable.Range(0, 1000).Count(_ => gate.TryEnter(There)));
         gate.Leave(Here);
@@ -63,7 +63,7 @@ public class InboundGateTests
     public void Idle_IPs_are_evicted()
     {
         var time = new FakeTimeProvider();
-        var gate = new InboundGate(new InboundLimits(100, 100), new InboundLimits(5, 3), time);
+        var gate = new InboundConnectionLimiter(new InboundLimits(100, 100), new InboundLimits(5, 3), time);
         for (var i = 0; i < 20_000; i++)
         {
             var from = new IPAddress([10, 0, (byte)(i / 256), (byte)i]);
@@ -72,7 +72,7 @@ public class InboundGateTests
             time.Advance(TimeSpan.FromMilliseconds(10));
         }
 
-        Assert.InRange(gate.Tracked, 1, 1024);
+        Assert.InRange(gate.TrackedGroupCount, 1, 1024);
     }
 
     [Theory]
@@ -82,5 +82,5 @@ public class InboundGateTests
     [InlineData("/dns4/example.org/tcp/1", null)]
     [InlineData("/ip4/192.0.2.7/tcp/1/p2p/12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp/p2p-circuit", null)]
     public void Hosts_are_grouped_by_IPv4_address_or_IPv6_network(string address, string? group) =>
-        Assert.Equal(group is null ? null : IPAddress.Parse(group), IpGroup.Of(Multiaddr.Parse(address)));
+        Assert.Equal(group is null ? null : IPAddress.Parse(group), IpGroup.From(Multiaddr.Parse(address)));
 }

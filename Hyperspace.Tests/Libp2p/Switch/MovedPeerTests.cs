@@ -35,12 +35,12 @@ public class MovedPeerTests(ITestOutputHelper output)
         var running = CallAsync(consumer, provider, "wait");
         await provider.Waiting.Task.WaitAsync(TestSwitch.Timeout);
 
-        var old = Assert.Single(consumer.Network.Switch.ConnectionsOf(provider.Network.PeerId));
+        var old = Assert.Single(consumer.Network.Switch.GetConnections(provider.Network.PeerId));
 
         path.Silence();
         await (providerNoticed ? provider.Network.Switch.DisconnectAsync(consumer.Network.PeerId) : Task.CompletedTask);
         await provider.Network.Switch.DialAsync(consumer.Network.Address);
-        await Eventually.TrueAsync(() => consumer.Network.Switch.ConnectionsOf(provider.Network.PeerId).Count > 1);
+        await Eventually.TrueAsync(() => consumer.Network.Switch.GetConnections(provider.Network.PeerId).Count > 1);
         var since = Stopwatch.StartNew();
 
         Assert.Equal([1, 2, 3], await CallAsync(consumer, provider, "echo"));
@@ -56,7 +56,7 @@ public class MovedPeerTests(ITestOutputHelper output)
         Assert.InRange(called, TimeSpan.Zero, Limit);
         Assert.InRange(gossiped, TimeSpan.Zero, Limit);
         Assert.InRange(failed, TimeSpan.Zero, Limit);
-        Assert.DoesNotContain(old, consumer.Network.Switch.ConnectionsOf(provider.Network.PeerId));
+        Assert.DoesNotContain(old, consumer.Network.Switch.GetConnections(provider.Network.PeerId));
         Assert.DoesNotContain($"disconnected {provider.Network.PeerId}", consumer.Network.News);
     }
 
@@ -100,13 +100,13 @@ public class MovedPeerTests(ITestOutputHelper output)
         await using var path = new SilentProxy(provider.Network.Address);
         await consumer.Network.Switch.DialAsync(path.Address.WithPeer(provider.Network.PeerId));
         await Stack.UntilMeshedAsync(consumer, provider);
-        var old = Assert.Single(consumer.Network.Switch.ConnectionsOf(provider.Network.PeerId));
+        var old = Assert.Single(consumer.Network.Switch.GetConnections(provider.Network.PeerId));
 
         path.Close();
-        provider.Network.Switch.Moved();
+        provider.Network.Switch.OnNetworkChanged();
         var since = Stopwatch.StartNew();
-        await Eventually.TrueAsync(() => consumer.Network.Switch.ConnectionsOf(provider.Network.PeerId).Count > 1);
-        await Eventually.TrueAsync(() => !consumer.Network.Switch.ConnectionsOf(provider.Network.PeerId).Contains(old));
+        await Eventually.TrueAsync(() => consumer.Network.Switch.GetConnections(provider.Network.PeerId).Count > 1);
+        await Eventually.TrueAsync(() => !consumer.Network.Switch.GetConnections(provider.Network.PeerId).Contains(old));
         output.WriteLine($"The old connection was replaced after {since.ElapsedMilliseconds} ms.");
         Assert.InRange(since.Elapsed, TimeSpan.Zero, Limit);
     }
@@ -144,7 +144,7 @@ public class MovedPeerTests(ITestOutputHelper output)
         public static async Task<Stack> StartAsync() => new(await TestSwitch.StartAsync());
 
         public static Task UntilMeshedAsync(Stack a, Stack b) =>
-            Eventually.TrueAsync(() => a.Gossip.MeshOf(Topic).Contains(b.Network.PeerId) && b.Gossip.MeshOf(Topic).Contains(a.Network.PeerId));
+            Eventually.TrueAsync(() => a.Gossip.GetMesh(Topic).Contains(b.Network.PeerId) && b.Gossip.GetMesh(Topic).Contains(a.Network.PeerId));
 
         public async Task<byte[]> CallAsync(Stack callee, string method) =>
             (await Rpc.CallUnaryAsync(callee.Network.PeerId, method, new byte[] { 1, 2, 3 }, TimeSpan.FromSeconds(60))).ToArray();

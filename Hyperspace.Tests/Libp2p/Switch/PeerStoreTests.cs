@@ -64,11 +64,11 @@ public class PeerStoreTests
     public void Signed_record_replaces_unsigned_addresses_and_blocks_later_ones()
     {
         var store = Store();
-        Assert.True(store.Learn(_peer, Message(null, At(1))).Changed);
+        Assert.True(store.ApplyIdentify(_peer, Message(null, At(1))).Changed);
         store.Confirm(_peer, At(9));
-        Assert.True(store.Learn(_peer, Message(5, At(2))).Changed);
+        Assert.True(store.ApplyIdentify(_peer, Message(5, At(2))).Changed);
         Assert.Equal([At(2), At(9)], store.Find(_peer)!.Addresses);
-        Assert.False(store.Learn(_peer, Message(null, At(3))).Changed);
+        Assert.False(store.ApplyIdentify(_peer, Message(null, At(3))).Changed);
         Assert.Equal([At(2), At(9)], store.Find(_peer)!.Addresses);
     }
 
@@ -76,11 +76,11 @@ public class PeerStoreTests
     public void Older_signed_record_is_ignored_and_a_newer_record_replaces_the_addresses()
     {
         var store = Store();
-        store.Learn(_peer, Message(5, At(1)));
-        Assert.False(store.Learn(_peer, Message(4, At(2))).Changed);
+        store.ApplyIdentify(_peer, Message(5, At(1)));
+        Assert.False(store.ApplyIdentify(_peer, Message(4, At(2))).Changed);
         Assert.Equal([At(1)], store.Find(_peer)!.Addresses);
-        Assert.False(store.Learn(_peer, Message(5, At(1))).Changed);
-        Assert.True(store.Learn(_peer, Message(6, At(3))).Changed);
+        Assert.False(store.ApplyIdentify(_peer, Message(5, At(1))).Changed);
+        Assert.True(store.ApplyIdentify(_peer, Message(6, At(3))).Changed);
         Assert.Equal([At(3)], store.Find(_peer)!.Addresses);
     }
 
@@ -88,9 +88,9 @@ public class PeerStoreTests
     public void Expired_signed_record_no_longer_blocks_an_older_record()
     {
         var store = Store();
-        store.Learn(_peer, Message(5, At(1)));
+        store.ApplyIdentify(_peer, Message(5, At(1)));
         _time.Advance(Ttl);
-        store.Learn(_peer, Message(4, At(2)));
+        store.ApplyIdentify(_peer, Message(4, At(2)));
         Assert.Equal([At(2)], store.Find(_peer)!.Addresses);
     }
 
@@ -98,7 +98,7 @@ public class PeerStoreTests
     public void Third_party_addresses_do_not_evict_signed_or_confirmed_addresses()
     {
         var store = Store(addresses: 4);
-        store.Learn(_peer, Message(1, At(1)));
+        store.ApplyIdentify(_peer, Message(1, At(1)));
         store.Confirm(_peer, At(2));
         for (var port = 10; port < 60; port++)
         {

@@ -38,5 +38,5 @@ public class PromptStreamTests
     }
 
     private static Task<TestSwitch> StartPromptAsync() =>
-        TestSwitch.StartAsync(options => options with { PromptProtocols = new HashSet<string> { TestSwitch.Echo } });
+        TestSwitch.StartAsync(options => options with { OptimisticProtocols = new HashSet<string> { TestSwitch.Echo } });
 }

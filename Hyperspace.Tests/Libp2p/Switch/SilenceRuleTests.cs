@@ -6,13 +6,13 @@ namespace Hyperspace.Tests.Libp2p.Switch;
 /// <summary>Tests, in virtual time, when a connection is declared dead and when its peer is redialed.</summary>
 public class SilenceRuleTests
 {
-    private static readonly TimeSpan Step = SilenceRule<string>.Step;
-    private readonly SilenceRule<string> _rule = new();
+    private static readonly TimeSpan Step = DeadConnectionDetector<string>.CheckInterval;
+    private readonly DeadConnectionDetector<string> _rule = new();
 
     [Fact]
     public void Connection_is_dead_after_2500_ms_in_which_only_another_connection_responds()
     {
-        for (var look = 1; look < SilenceRule<string>.LooksUntilDead; look++)
+        for (var look = 1; look < DeadConnectionDetector<string>.ChecksUntilDead; look++)
         {
             var waiting = Look(("old", true), ("new", false));
             Assert.Equal((0, false, false), (waiting.Dead.Count, waiting.Dial, waiting.Done));
@@ -21,7 +21,7 @@ public class SilenceRuleTests
         var verdict = Look(("old", true), ("new", false));
         Assert.Equal(["old"], verdict.Dead);
         Assert.True(verdict.Done);
-        Assert.Equal(TimeSpan.FromSeconds(2.5), Step * SilenceRule<string>.LooksUntilDead);
+        Assert.Equal(TimeSpan.FromSeconds(2.5), Step * DeadConnectionDetector<string>.ChecksUntilDead);
     }
 
     [Fact]
@@ -54,9 +54,9 @@ public class SilenceRuleTests
     [Fact]
     public void Local_process_pause_does_not_count_as_unresponsive_time()
     {
-        for (var look = 0; look < 3 * SilenceRule<string>.LooksUntilDead; look++)
+        for (var look = 0; look < 3 * DeadConnectionDetector<string>.ChecksUntilDead; look++)
         {
-            var verdict = _rule.Look([("old", true), ("new", false)], TimeSpan.FromSeconds(3));
+            var verdict = _rule.Check([("old", true), ("new", false)], TimeSpan.FromSeconds(3));
             Assert.Equal((0, false, false), (verdict.Dead.Count, verdict.Dial, verdict.Done));
         }
     }
@@ -69,7 +69,7 @@ public class SilenceRuleTests
         for (var look = 1; look <= 4 * delays.Length; look++)
         {
             var answered = look >= due;
-            if (_rule.Look([("slow", !answered), ("quick", false)], Step).Dead.Count > 0)
+            if (_rule.Check([("slow", !answered), ("quick", false)], Step).Dead.Count > 0)
             {
                 return false;
             }
@@ -80,5 +80,5 @@ public class SilenceRuleTests
         return true;
     }
 
-    private SilenceRule<string>.Verdict Look(params (string, bool)[] connections) => _rule.Look(connections, Step);
+    private DeadConnectionDetector<string>.Verdict Look(params (string, bool)[] connections) => _rule.Check(connections, Step);
 }

@@ -20,7 +20,7 @@ internal sealed class SilentProxy : IAsyncDisposable
 
     public SilentProxy(Multiaddr target)
     {
-        _target = new IPEndPoint(IPAddress.Loopback, int.Parse(target.ValueOf("tcp")!, System.Globalization.CultureInfo.InvariantCulture));
+        _target = new IPEndPoint(IPAddress.Loopback, int.Parse(target.GetValue("tcp")!, System.Globalization.CultureInfo.InvariantCulture));
         _listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         _listener.Listen();
         Address = Multiaddr.FromTcp((IPEndPoint)_listener.LocalEndPoint!);

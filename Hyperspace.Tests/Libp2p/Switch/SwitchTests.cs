@@ -23,7 +23,7 @@ public class SwitchTests
         Assert.True(await bob.Ping.PingAsync(alice.PeerId) > TimeSpan.Zero);
         Assert.Equal(bob.PeerId, await alice.Switch.DialAsync(bob.Address));
         Assert.Equal(bob.PeerId, await alice.Switch.DialAsync(bob.Address.WithoutPeer()));
-        Assert.Single(alice.Switch.ConnectionsOf(bob.PeerId));
+        Assert.Single(alice.Switch.GetConnections(bob.PeerId));
     }
 
     [Theory]
@@ -59,7 +59,7 @@ public class SwitchTests
                 })
         );
         await Eventually.TrueAsync(() =>
-            alice.Switch.ConnectionsOf(bob.PeerId)[0].StreamCount == 0 && bob.Switch.ConnectionsOf(alice.PeerId)[0].StreamCount == 0
+            alice.Switch.GetConnections(bob.PeerId)[0].StreamCount == 0 && bob.Switch.GetConnections(alice.PeerId)[0].StreamCount == 0
         );
     }
 
@@ -200,7 +200,7 @@ public class SwitchTests
 
         await first.CloseWriteAsync();
         Assert.Equal(0, await first.ReadAsync(buffer));
-        await Eventually.TrueAsync(() => bob.Switch.ConnectionsOf(alice.PeerId)[0].StreamCount == 1);
+        await Eventually.TrueAsync(() => bob.Switch.GetConnections(alice.PeerId)[0].StreamCount == 1);
         await using var fourth = await alice.Switch.OpenStreamAsync(bob.PeerId, ["/two/1"]);
         Assert.Equal(1, await fourth.ReadAsync(buffer));
     }
@@ -238,9 +238,9 @@ public class SwitchTests
         alice.Switch.AddAddresses(bob.PeerId, [Multiaddr.Parse("/ip4/127.0.0.1/tcp/1"), bob.Address]);
         var echoes = await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => alice.EchoAsync(bob.PeerId, [7])));
         Assert.All(echoes, e => Assert.Equal([7], e));
-        Assert.Single(alice.Switch.ConnectionsOf(bob.PeerId));
+        Assert.Single(alice.Switch.GetConnections(bob.PeerId));
         await alice.Switch.DisconnectAsync(bob.PeerId);
-        await alice.Switch.DialAsync(Multiaddr.Parse($"/dns4/localhost/tcp/{bob.Address.ValueOf("tcp")}/p2p/{bob.PeerId}"));
+        await alice.Switch.DialAsync(Multiaddr.Parse($"/dns4/localhost/tcp/{bob.Address.GetValue("tcp")}/p2p/{bob.PeerId}"));
         Assert.Equal([8], await alice.EchoAsync(bob.PeerId, [8]));
     }
 
@@ -251,11 +251,11 @@ public class SwitchTests
         await using var bob = await TestSwitch.StartAsync();
         await Task.WhenAll(alice.Switch.DialAsync(bob.Address), bob.Switch.DialAsync(alice.Address));
         await alice.UntilIdentifiedAsync(bob.PeerId);
-        var connections = alice.Switch.ConnectionsOf(bob.PeerId);
+        var connections = alice.Switch.GetConnections(bob.PeerId);
         if (connections.Count == 2)
         {
             await connections[0].CloseAsync();
-            await Eventually.TrueAsync(() => alice.Switch.ConnectionsOf(bob.PeerId).Count == 1);
+            await Eventually.TrueAsync(() => alice.Switch.GetConnections(bob.PeerId).Count == 1);
             Assert.Equal([5], await alice.EchoAsync(bob.PeerId, [5]));
             Assert.DoesNotContain($"disconnected {bob.PeerId}", alice.News);
         }
@@ -297,7 +297,7 @@ public class SwitchTests
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync(o => o with { UpgradeTimeout = TimeSpan.FromMilliseconds(300) });
-        var endpoint = new IPEndPoint(IPAddress.Loopback, int.Parse(bob.Address.ValueOf("tcp")!, System.Globalization.CultureInfo.InvariantCulture));
+        var endpoint = new IPEndPoint(IPAddress.Loopback, int.Parse(bob.Address.GetValue("tcp")!, System.Globalization.CultureInfo.InvariantCulture));
         var junk = new byte[5000];
         new Random(7).NextBytes(junk);
         byte[][] openings =

@@ -19,7 +19,7 @@ public class TransportSeamTests
         Assert.Equal(bob.PeerId, await alice.Switch.DialAsync(Memory.WithPeer(bob.PeerId)));
         Assert.Equal([1, 2, 3], await alice.EchoAsync(bob.PeerId, [1, 2, 3]));
         Assert.Equal([4], await bob.EchoAsync(alice.PeerId, [4]));
-        Assert.Equal(Memory, alice.Switch.RemoteAddressOf(bob.PeerId));
+        Assert.Equal(Memory, alice.Switch.GetRemoteAddress(bob.PeerId));
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public class TransportSeamTests
         var identified = new TaskCompletionSource();
         alice.Switch.ConnectionIdentified += (connection, _) => identified.TrySetResult();
         Assert.Equal(bob.PeerId, await alice.Switch.DialAsync(Circuit.WithPeer(bob.PeerId)));
-        Assert.True(Assert.Single(alice.Switch.ConnectionsOf(bob.PeerId)).Limited);
+        Assert.True(Assert.Single(alice.Switch.GetConnections(bob.PeerId)).Limited);
         await identified.Task.WaitAsync(TestSwitch.Timeout);
         await Eventually.TrueAsync(() => bob.Switch.Find(alice.PeerId) is { Protocols.Count: > 0 });
 
@@ -70,7 +70,7 @@ public class TransportSeamTests
         Assert.Empty(alice.Switch.ConnectedPeers);
         Assert.Empty(alice.News);
         Assert.Empty(bob.News);
-        Assert.Single(alice.Switch.ConnectionsOf(bob.PeerId));
+        Assert.Single(alice.Switch.GetConnections(bob.PeerId));
     }
 
     [Fact]
@@ -83,11 +83,11 @@ public class TransportSeamTests
         await alice.Switch.DialAsync(bob.Address);
         await alice.UntilIdentifiedAsync(bob.PeerId);
         await bob.UntilIdentifiedAsync(alice.PeerId);
-        Assert.Equal(2, alice.Switch.ConnectionsOf(bob.PeerId).Count);
+        Assert.Equal(2, alice.Switch.GetConnections(bob.PeerId).Count);
         Assert.Equal([5], await alice.EchoAsync(bob.PeerId, [5]));
         Assert.Equal([6], await bob.EchoAsync(alice.PeerId, [6]));
 
-        await alice.Switch.ConnectionsOf(bob.PeerId).Single(c => !c.Limited).CloseAsync();
+        await alice.Switch.GetConnections(bob.PeerId).Single(c => !c.Limited).CloseAsync();
         await alice.UntilNewsAsync(news => news.Contains($"disconnected {bob.PeerId}"));
         await bob.UntilNewsAsync(news => news.Contains($"disconnected {alice.PeerId}"));
         Assert.True(await alice.Ping.PingAsync(bob.PeerId) > TimeSpan.Zero);
@@ -108,7 +108,7 @@ public class TransportSeamTests
     private async Task<TestSwitch> StartAsync(bool listen = true)
     {
         var peer = await TestSwitch.StartAsync(o => listen ? o : o with { ListenAddresses = [] });
-        peer.Switch.Use(new MemoryTransport(_network));
+        peer.Switch.AddTransport(new MemoryTransport(_network));
         return peer;
     }
 }

@@ -38,7 +38,7 @@ public class WebSocketTransportTests
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await StartAsync(listen);
         Assert.EndsWith($"/ws/p2p/{bob.PeerId}", bob.Address.ToString(), StringComparison.Ordinal);
-        var address = host is null ? bob.Address : Multiaddr.Parse($"{host}/tcp/{bob.Address.ValueOf("tcp")}/ws/p2p/{bob.PeerId}");
+        var address = host is null ? bob.Address : Multiaddr.Parse($"{host}/tcp/{bob.Address.GetValue("tcp")}/ws/p2p/{bob.PeerId}");
         Assert.Equal(bob.PeerId, await alice.Switch.DialAsync(address));
         await bob.UntilIdentifiedAsync(alice.PeerId);
         foreach (var length in (int[])[0, 1, 1_000_000])
@@ -48,7 +48,7 @@ public class WebSocketTransportTests
             Assert.Equal(data, await bob.EchoAsync(alice.PeerId, data));
         }
 
-        Assert.Equal("ws", bob.Switch.RemoteAddressOf(alice.PeerId)!.Components[^1].Protocol);
+        Assert.Equal("ws", bob.Switch.GetRemoteAddress(alice.PeerId)!.Components[^1].Protocol);
         await alice.Switch.DisconnectAsync(bob.PeerId);
         await bob.UntilNewsAsync(news => news.Contains($"disconnected {alice.PeerId}"));
     }
@@ -135,7 +135,7 @@ public class WebSocketTransportTests
     private static Task<TestSwitch> StartAsync(string listen, TimeSpan? upgradeTimeout = null) =>
         TestSwitch.StartAsync(o => o with { ListenAddresses = [Multiaddr.Parse(listen)], UpgradeTimeout = upgradeTimeout ?? o.UpgradeTimeout });
 
-    private static int Port(TestSwitch peer) => int.Parse(peer.Address.ValueOf("tcp")!, System.Globalization.CultureInfo.InvariantCulture);
+    private static int Port(TestSwitch peer) => int.Parse(peer.Address.GetValue("tcp")!, System.Globalization.CultureInfo.InvariantCulture);
 
     private static X509Certificate2 Certificate()
     {

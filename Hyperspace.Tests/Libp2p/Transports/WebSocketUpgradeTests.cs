@@ -23,8 +23,8 @@ public class WebSocketUpgradeTests
     [Fact]
     public void Browser_request_is_accepted_with_the_RFC_6455_accept_value()
     {
-        Assert.Equal(Accept, WebSocketUpgrade.AcceptOf(Key));
-        var (status, fields) = WebSocketUpgrade.Answer(Encoding.ASCII.GetBytes(Request));
+        Assert.Equal(Accept, WebSocketUpgrade.ComputeAcceptKey(Key));
+        var (status, fields) = WebSocketUpgrade.CreateResponse(Encoding.ASCII.GetBytes(Request));
         Assert.Equal("101 Switching Protocols", status);
         Assert.Contains($"Sec-WebSocket-Accept: {Accept}\r\n", fields, StringComparison.Ordinal);
         Assert.Null(WebSocketUpgrade.Refusal(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\n{fields}\r\n"), Key));
@@ -49,7 +49,7 @@ public class WebSocketUpgradeTests
     {
         var request = Request.Replace(part, instead, StringComparison.Ordinal);
         Assert.NotEqual(Request, request);
-        Assert.StartsWith(status, WebSocketUpgrade.Answer(Encoding.ASCII.GetBytes(request)).Status, StringComparison.Ordinal);
+        Assert.StartsWith(status, WebSocketUpgrade.CreateResponse(Encoding.ASCII.GetBytes(request)).Status, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -71,8 +71,8 @@ public class WebSocketUpgradeTests
     {
         var request = Encoding.ASCII.GetBytes(Request);
         at = (int)((uint)at % (uint)request.Length);
-        var (status, _) = WebSocketUpgrade.Answer([.. request.AsSpan(0, at), .. noise, .. request.AsSpan(at)]);
-        var (alone, _) = WebSocketUpgrade.Answer(noise);
+        var (status, _) = WebSocketUpgrade.CreateResponse([.. request.AsSpan(0, at), .. noise, .. request.AsSpan(at)]);
+        var (alone, _) = WebSocketUpgrade.CreateResponse(noise);
         return int.TryParse(status.AsSpan(0, 3), out _) && alone == "400 Bad Request";
     }
 
@@ -88,7 +88,7 @@ public class WebSocketUpgradeTests
     }
 
     [Theory]
-    [InlineData(SwitchLimits.HttpHeadBytes + 1)]
+    [InlineData(SwitchLimits.MaxHttpHeadBytes + 1)]
     [InlineData(100)]
     public async Task Oversized_or_truncated_HTTP_header_throws_IOException(int length)
     {

@@ -104,7 +104,7 @@ public class YamuxSessionTests
         }
 
         Assert.Equal(256 * 1024, written);
-        Assert.All(_host.Frames.Where(f => f.Type == YamuxType.Data), f => Assert.InRange(f.Length, 1u, (uint)Options.MaxFrame));
+        Assert.All(_host.Frames.Where(f => f.Type == YamuxType.Data), f => Assert.InRange(f.Length, 1u, (uint)Options.MaxFrameSize));
         Receive(YamuxType.WindowUpdate, YamuxFlags.Ack, stream.Id, 10);
         Assert.Equal([stream.Id], _host.WindowsOpened);
         Assert.Equal(10, _listener.Write(stream, data.AsSpan(written)));
@@ -236,9 +236,9 @@ public class YamuxSessionTests
         _listener.Discard(_host.Opened[0], Start);
         Receive(YamuxType.Data, YamuxFlags.None, 1, 3, "abc"u8.ToArray());
         Assert.Empty(_host.Received);
-        _listener.Tick(Options.Linger - TimeSpan.FromSeconds(1));
+        _listener.Tick(Options.LingerTimeout - TimeSpan.FromSeconds(1));
         Assert.Equal(1, _listener.StreamCount);
-        _listener.Tick(Options.Linger);
+        _listener.Tick(Options.LingerTimeout);
         Assert.Equal(0, _listener.StreamCount);
         Assert.Equal([1u], _host.ResetStreams);
         Assert.Equal(YamuxFlags.Rst, _host.Frames[^1].Flags);

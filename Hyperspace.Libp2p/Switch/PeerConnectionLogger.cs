@@ -4,40 +4,40 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>Logs peer connections, disconnections with their reasons, and failed dials.</summary>
-internal sealed partial class PeerNews(ILogger logger, TimeProvider time)
+internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider time)
 {
-    private const int MaxAgent = 64;
-    private readonly LogPace _coming = new(time, burst: 20, TimeSpan.FromSeconds(10));
-    private readonly LogPace _going = new(time, burst: 20, TimeSpan.FromSeconds(10));
-    private readonly LogPace _unreached = new(time, burst: 3, TimeSpan.FromMinutes(1));
+    private const int MaxAgentLength = 64;
+    private readonly LogRateLimiter _connectedLimiter = new(time, burst: 20, TimeSpan.FromSeconds(10));
+    private readonly LogRateLimiter _disconnectedLimiter = new(time, burst: 20, TimeSpan.FromSeconds(10));
+    private readonly LogRateLimiter _unreachableLimiter = new(time, burst: 3, TimeSpan.FromMinutes(1));
 
     /// <summary>Logs that the first connection to a peer was established.</summary>
     /// <param name="peer">The peer that connected.</param>
     /// <param name="address">The peer's remote address, or null if the connection has already closed.</param>
     /// <param name="inbound">Whether the remote peer dialed the connection.</param>
     /// <param name="peers">The current number of connected peers.</param>
-    public void Came(PeerRecord peer, Multiaddr? address, bool inbound, int peers)
+    public void OnConnected(PeerRecord peer, Multiaddr? address, bool inbound, int peers)
     {
-        if (logger.IsEnabled(LogLevel.Information) && _coming.TryTake(out var more))
+        if (logger.IsEnabled(LogLevel.Information) && _connectedLimiter.TryTake(out var more))
         {
-            var agent = peer.AgentVersion is { Length: > 0 } said ? said[..Math.Min(said.Length, MaxAgent)] : "unknown agent";
+            var agent = peer.AgentVersion is { Length: > 0 } version ? version[..Math.Min(version.Length, MaxAgentLength)] : "unknown agent";
             LogCame(peer.Peer, inbound ? "inbound from" : "outbound to", address, agent, peers, more);
         }
     }
 
     /// <summary>Logs that the last connection to a peer closed.</summary>
-    public void Went(PeerId peer, string reason, int peers)
+    public void OnDisconnected(PeerId peer, string reason, int peers)
     {
-        if (logger.IsEnabled(LogLevel.Information) && _going.TryTake(out var more))
+        if (logger.IsEnabled(LogLevel.Information) && _disconnectedLimiter.TryTake(out var more))
         {
             LogWent(peer, reason.TrimEnd('.'), peers, more);
         }
     }
 
     /// <summary>Logs that a peer could not be dialed. This is common, because other peers report addresses of peers that went offline long ago.</summary>
-    public void NotReached(PeerId peer, string reason)
+    public void OnUnreachable(PeerId peer, string reason)
     {
-        if (logger.IsEnabled(LogLevel.Information) && _unreached.TryTake(out var more))
+        if (logger.IsEnabled(LogLevel.Information) && _unreachableLimiter.TryTake(out var more))
         {
             LogNotReached(peer, reason.TrimEnd('.'), more);
         }

@@ -4,26 +4,26 @@ namespace Hyperspace.Libp2p.Kademlia;
 /// Tracks peers that returned invalid records and temporarily bans repeat offenders. A single invalid record may just be an outdated record from an honest
 /// peer. At capacity, the peer whose latest offense is oldest is evicted. The caller supplies the time. This type is not thread-safe.
 /// </summary>
-/// <param name="tolerated">The number of offenses allowed before a ban. The count resets after a gap of at least the ban duration.</param>
-/// <param name="pause">The time after a peer's latest offense at which its ban ends and its offenses expire.</param>
+/// <param name="maxOffenses">The number of offenses allowed before a ban. The count resets after a gap of at least the ban duration.</param>
+/// <param name="banDuration">The time after a peer's latest offense at which its ban ends and its offenses expire.</param>
 /// <param name="maxPeers">The maximum number of peers to track.</param>
-internal sealed class Offences(int tolerated, TimeSpan pause, int maxPeers)
+internal sealed class OffenseTracker(int maxOffenses, TimeSpan banDuration, int maxPeers)
 {
     private readonly Dictionary<PeerId, (int Count, DateTimeOffset Last)> _peers = [];
 
     /// <summary>Records an offense. Returns true if the peer is now banned.</summary>
     public bool Add(PeerId peer, DateTimeOffset now)
     {
-        var count = _peers.TryGetValue(peer, out var known) && now - known.Last < pause ? known.Count + 1 : 1;
+        var count = _peers.TryGetValue(peer, out var known) && now - known.Last < banDuration ? known.Count + 1 : 1;
         if (!_peers.ContainsKey(peer) && _peers.Count >= maxPeers)
         {
             _peers.Remove(_peers.MinBy(p => p.Value.Last).Key);
         }
 
         _peers[peer] = (count, now);
-        return count > tolerated;
+        return count > maxOffenses;
     }
 
     /// <summary>Returns whether a peer is banned.</summary>
-    public bool IsShunned(PeerId peer, DateTimeOffset now) => _peers.TryGetValue(peer, out var known) && known.Count > tolerated && now - known.Last < pause;
+    public bool IsBanned(PeerId peer, DateTimeOffset now) => _peers.TryGetValue(peer, out var known) && known.Count > maxOffenses && now - known.Last < banDuration;
 }

@@ -4,10 +4,10 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>Handles inbound Kademlia streams. Requests on a stream are processed sequentially until the stream closes, fails or becomes idle.</summary>
-internal sealed class KademliaInbound(KademliaNode node, KademliaOptions options, TimeProvider time, ILogger logger)
+internal sealed class KademliaStreamHandler(KademliaNode node, KademliaOptions options, TimeProvider time, ILogger logger)
 {
     /// <summary>Whether requests are served. In client mode, each open stream is reset at its next request.</summary>
-    public bool Serves { get; set; }
+    public bool IsServing { get; set; }
 
     /// <summary>Handles one stream. The stream is reset if a request is malformed or rejected, or if a response is not read.</summary>
     public async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
@@ -23,8 +23,8 @@ internal sealed class KademliaInbound(KademliaNode node, KademliaOptions options
                 }
 
                 var message = Message.Parser.ParseFrom(bytes);
-                var (reply, refusal) = Serves
-                    ? node.Locked(s => s.Handle(message, stream.RemotePeer, time.GetUtcNow()))
+                var (reply, refusal) = IsServing
+                    ? node.WithLock(s => s.Handle(message, stream.RemotePeer, time.GetUtcNow()))
                     : ServerReply.Refused("This peer is in client mode.");
                 if (refusal is not null)
                 {

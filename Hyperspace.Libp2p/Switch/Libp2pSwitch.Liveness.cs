@@ -6,50 +6,50 @@ namespace Hyperspace.Libp2p.Switch;
 public sealed partial class Libp2pSwitch
 {
     /// <summary>The time to wait for a stream to open before probing its connection, and for a probe response before trying another connection.</summary>
-    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly HashSet<PeerId> _doubted = [];
+    private readonly HashSet<PeerId> _suspectedPeers = [];
 
     /// <summary>Starts checking whether the connections to a peer are still alive. A healthy connection costs one ping.</summary>
-    private void Doubt(PeerId peer)
+    private void StartLivenessCheck(PeerId peer)
     {
-        foreach (var connection in _connections.Of(peer))
+        foreach (var connection in _connections.GetConnections(peer))
         {
-            _ = connection.AskAsync();
+            _ = connection.ProbeAsync();
         }
 
         lock (_gate)
         {
-            if (!_doubted.Add(peer))
+            if (!_suspectedPeers.Add(peer))
             {
                 return;
             }
         }
 
-        _tasks.Run(() => WatchAsync(peer));
+        _tasks.Run(() => MonitorLivenessAsync(peer));
     }
 
-    private async Task WatchAsync(PeerId peer)
+    private async Task MonitorLivenessAsync(PeerId peer)
     {
-        var rule = new SilenceRule<PeerConnection>();
+        var detector = new DeadConnectionDetector<PeerConnection>();
         while (true)
         {
-            var asked = _options.TimeProvider.GetTimestamp();
-            await Task.Delay(SilenceRule<PeerConnection>.Step, _options.TimeProvider, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            SilenceRule<PeerConnection>.Verdict verdict;
+            var probedAt = _options.TimeProvider.GetTimestamp();
+            await Task.Delay(DeadConnectionDetector<PeerConnection>.CheckInterval, _options.TimeProvider, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            DeadConnectionDetector<PeerConnection>.Verdict verdict;
             lock (_gate)
             {
-                verdict = rule.Look([.. _connections.Of(peer).Select(c => (c, c.IsSilent))], _options.TimeProvider.GetElapsedTime(asked));
+                verdict = detector.Check([.. _connections.GetConnections(peer).Select(c => (c, c.HasPendingProbe))], _options.TimeProvider.GetElapsedTime(probedAt));
                 if (verdict.Done || _stopped.IsCancellationRequested)
                 {
-                    _doubted.Remove(peer);
+                    _suspectedPeers.Remove(peer);
                 }
             }
 
             foreach (var dead in verdict.Dead)
             {
                 _logger.LogDebug("Closing a dead connection to {Peer} at {Address}: the peer responds on another connection", peer, dead.RemoteAddress);
-                dead.GiveUp();
+                dead.AbortAsDead();
             }
 
             if (verdict.Done || _stopped.IsCancellationRequested)
@@ -59,21 +59,21 @@ public sealed partial class Libp2pSwitch
 
             if (verdict.Dial)
             {
-                _tasks.Run(() => DialAnewAsync(peer));
+                _tasks.Run(() => RedialAsync(peer));
             }
 
-            foreach (var connection in _connections.Of(peer))
+            foreach (var connection in _connections.GetConnections(peer))
             {
-                _ = connection.AskAsync();
+                _ = connection.ProbeAsync();
             }
         }
     }
 
-    private async Task DialAnewAsync(PeerId peer)
+    private async Task RedialAsync(PeerId peer)
     {
         try
         {
-            await ReachAsync(peer, _stopped).ConfigureAwait(false);
+            await DialPeerAsync(peer, _stopped).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
@@ -82,12 +82,12 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>Returns whether the connection responds promptly to a probe. If it does not, the caller should dial a new connection.</summary>
-    private async Task<bool> AnswersAsync(PeerConnection connection, CancellationToken cancellationToken)
+    private async Task<bool> IsResponsiveAsync(PeerConnection connection, CancellationToken cancellationToken)
     {
-        Doubt(connection.RemotePeer);
+        StartLivenessCheck(connection.RemotePeer);
         try
         {
-            await connection.AskAsync().WaitAsync(AnswerTime, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
+            await connection.ProbeAsync().WaitAsync(ProbeTimeout, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
             return connection.IsUsable;
         }
         catch (TimeoutException)
@@ -105,7 +105,7 @@ public sealed partial class Libp2pSwitch
     )
     {
         var opening = connection.OpenAsync(protocols, cancellationToken);
-        var timeout = AnswerTime;
+        var timeout = ProbeTimeout;
         while (true)
         {
             await ((Task)opening).WaitAsync(timeout, _options.TimeProvider, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -114,11 +114,11 @@ public sealed partial class Libp2pSwitch
                 return await opening.ConfigureAwait(false);
             }
 
-            Doubt(connection.RemotePeer);
-            timeout = SilenceRule<PeerConnection>.Step;
+            StartLivenessCheck(connection.RemotePeer);
+            timeout = DeadConnectionDetector<PeerConnection>.CheckInterval;
             if (
-                _connections.Pick(connection.RemotePeer, runOnLimited) is { } other
-                && _options.TimeProvider.GetElapsedTime(connection.HeardAt, other.HeardAt) > 2 * SilenceRule<PeerConnection>.Step
+                _connections.SelectBest(connection.RemotePeer, runOnLimited) is { } other
+                && _options.TimeProvider.GetElapsedTime(connection.LastReceivedAt, other.LastReceivedAt) > 2 * DeadConnectionDetector<PeerConnection>.CheckInterval
             )
             {
                 _ = AbandonAsync(opening);

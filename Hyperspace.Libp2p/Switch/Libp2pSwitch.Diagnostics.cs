@@ -10,7 +10,7 @@ public sealed partial class Libp2pSwitch
     private const ulong MaxUnixMilliseconds = 253_402_300_799_999;
 
     /// <summary>Returns the latest dial failure for an address (with or without <c>/p2p</c>), or null if the dial succeeded or the entry was evicted.</summary>
-    public DialFailure? LastFailureOf(Multiaddr address)
+    public DialFailure? GetLastDialFailure(Multiaddr address)
     {
         ArgumentNullException.ThrowIfNull(address);
         return _dialer.Failures.Find(address.WithoutPeer());
@@ -20,7 +20,7 @@ public sealed partial class Libp2pSwitch
     /// Returns how far each connected peer's clock is ahead of the local clock. Includes only peers that run the same program, because they use their clock as
     /// the sequence number of the signed peer record in Identify.
     /// </summary>
-    public IReadOnlyDictionary<PeerId, TimeSpan> ClockDifferences()
+    public IReadOnlyDictionary<PeerId, TimeSpan> GetClockSkews()
     {
         var now = _options.TimeProvider.GetUtcNow();
         var differences = new Dictionary<PeerId, TimeSpan>();
@@ -28,14 +28,14 @@ public sealed partial class Libp2pSwitch
         {
             if (connection.Clock is { } clock)
             {
-                differences[connection.RemotePeer] = clock.Shown + _options.TimeProvider.GetElapsedTime(clock.At) - now;
+                differences[connection.RemotePeer] = clock.Time + _options.TimeProvider.GetElapsedTime(clock.LocalTimestamp) - now;
             }
         }
 
         return differences;
     }
 
-    private RemoteClock? ClockOf(IdentifyMessage message)
+    private RemoteClock? ReadRemoteClock(IdentifyMessage message)
     {
         var program = _options.AgentVersion.Split('/')[0] + "/";
         return message.RecordSequence is { } sequence and <= MaxUnixMilliseconds && message.AgentVersion?.StartsWith(program, StringComparison.Ordinal) == true
@@ -45,6 +45,6 @@ public sealed partial class Libp2pSwitch
 }
 
 /// <summary>A reading of a remote peer's clock.</summary>
-/// <param name="Shown">The time on the remote clock.</param>
-/// <param name="At">The local monotonic timestamp of the reading, which is unaffected by changes to the system clock.</param>
-internal sealed record RemoteClock(DateTimeOffset Shown, long At);
+/// <param name="Time">The time on the remote clock.</param>
+/// <param name="LocalTimestamp">The local monotonic timestamp of the reading, which is unaffected by changes to the system clock.</param>
+internal sealed record RemoteClock(DateTimeOffset Time, long LocalTimestamp);

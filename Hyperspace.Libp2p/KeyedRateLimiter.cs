@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p;
 /// </summary>
 /// <param name="perMinute">The maximum number of requests per key per minute.</param>
 /// <param name="maxKeys">The maximum number of keys to track.</param>
-internal sealed class RequestRates<TKey>(int perMinute, int maxKeys)
+internal sealed class KeyedRateLimiter<TKey>(int perMinute, int maxKeys)
     where TKey : notnull
 {
     private readonly Dictionary<TKey, (double Tokens, DateTimeOffset At)> _buckets = [];
@@ -21,7 +21,7 @@ internal sealed class RequestRates<TKey>(int perMinute, int maxKeys)
         {
             if (_buckets.Count >= maxKeys)
             {
-                Forget(now);
+                EvictFullBuckets(now);
             }
 
             if (_buckets.Count >= maxKeys)
@@ -32,19 +32,19 @@ internal sealed class RequestRates<TKey>(int perMinute, int maxKeys)
             bucket = (perMinute, now);
         }
 
-        var tokens = Refilled(bucket, now);
+        var tokens = GetAvailableTokens(bucket, now);
         _buckets[key] = (tokens < 1 ? tokens : tokens - 1, now);
         return tokens >= 1;
     }
 
-    private double Refilled((double Tokens, DateTimeOffset At) bucket, DateTimeOffset now) =>
+    private double GetAvailableTokens((double Tokens, DateTimeOffset At) bucket, DateTimeOffset now) =>
         Math.Min(perMinute, bucket.Tokens + Math.Max(0, (now - bucket.At).TotalMinutes) * perMinute);
 
-    private void Forget(DateTimeOffset now)
+    private void EvictFullBuckets(DateTimeOffset now)
     {
         foreach (var (key, bucket) in _buckets)
         {
-            if (Refilled(bucket, now) >= perMinute)
+            if (GetAvailableTokens(bucket, now) >= perMinute)
             {
                 _buckets.Remove(key);
             }

@@ -7,32 +7,32 @@ namespace Hyperspace.Libp2p;
 /// <param name="time">The time provider.</param>
 /// <param name="burst">The maximum number of lines in a burst.</param>
 /// <param name="interval">The time after which one more line is allowed.</param>
-public sealed class LogPace(TimeProvider time, int burst, TimeSpan interval)
+public sealed class LogRateLimiter(TimeProvider time, int burst, TimeSpan interval)
 {
     private readonly Lock _gate = new();
-    private double _lines = burst;
-    private long _at = time.GetTimestamp();
-    private long _leftOut;
+    private double _tokens = burst;
+    private long _lastRefill = time.GetTimestamp();
+    private long _suppressed;
 
     /// <summary>Returns whether the line may be logged now.</summary>
-    /// <param name="more">A suffix for the line with the number of similar lines suppressed before it, or an empty string if there were none.</param>
-    public bool TryTake(out string more)
+    /// <param name="suffix">A suffix for the line with the number of similar lines suppressed before it, or an empty string if there were none.</param>
+    public bool TryTake(out string suffix)
     {
         lock (_gate)
         {
             var now = time.GetTimestamp();
-            _lines = Math.Min(burst, _lines + (time.GetElapsedTime(_at, now) / interval));
-            _at = now;
-            if (_lines < 1)
+            _tokens = Math.Min(burst, _tokens + (time.GetElapsedTime(_lastRefill, now) / interval));
+            _lastRefill = now;
+            if (_tokens < 1)
             {
-                _leftOut++;
-                more = "";
+                _suppressed++;
+                suffix = "";
                 return false;
             }
 
-            _lines--;
-            more = _leftOut == 0 ? "" : $" ({_leftOut} similar messages suppressed)";
-            _leftOut = 0;
+            _tokens--;
+            suffix = _suppressed == 0 ? "" : $" ({_suppressed} similar messages suppressed)";
+            _suppressed = 0;
             return true;
         }
     }

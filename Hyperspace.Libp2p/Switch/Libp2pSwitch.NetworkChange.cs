@@ -4,19 +4,19 @@ namespace Hyperspace.Libp2p.Switch;
 public sealed partial class Libp2pSwitch
 {
     // A network change has several steps, and each raises an event.
-    private static readonly TimeSpan MovePause = TimeSpan.FromMilliseconds(250);
-    private int _moving;
+    private static readonly TimeSpan NetworkChangeDebounceDelay = TimeSpan.FromMilliseconds(250);
+    private int _networkChangePending;
 
     /// <summary>
     /// Handles a change of the local IP addresses. Probes all connections, redials peers whose connections are dead, and pushes the new addresses to connected
     /// peers.
     /// </summary>
-    internal void Moved()
+    internal void OnNetworkChanged()
     {
         _dialer.Backoff.Clear();
         foreach (var peer in _connections.All.Select(c => c.RemotePeer).Distinct())
         {
-            Doubt(peer);
+            StartLivenessCheck(peer);
         }
 
         PushIdentify();
@@ -24,16 +24,16 @@ public sealed partial class Libp2pSwitch
 
     private void OnAddressChanged(object? sender, EventArgs e)
     {
-        if (Interlocked.Exchange(ref _moving, 1) == 0)
+        if (Interlocked.Exchange(ref _networkChangePending, 1) == 0)
         {
-            _tasks.Run(MoveAsync);
+            _tasks.Run(DebounceNetworkChangeAsync);
         }
     }
 
-    private async Task MoveAsync()
+    private async Task DebounceNetworkChangeAsync()
     {
-        await Task.Delay(MovePause, _options.TimeProvider, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Volatile.Write(ref _moving, 0);
-        Moved();
+        await Task.Delay(NetworkChangeDebounceDelay, _options.TimeProvider, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Volatile.Write(ref _networkChangePending, 0);
+        OnNetworkChanged();
     }
 }

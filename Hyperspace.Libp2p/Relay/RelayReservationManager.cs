@@ -8,58 +8,58 @@ namespace Hyperspace.Libp2p.Relay;
 /// <summary>
 /// Maintains a reservation at each configured relay while enabled. If a relay is unreachable or refuses, the reservation is retried with exponential backoff.
 /// </summary>
-public sealed class RelayReservations : IAsyncDisposable
+public sealed class RelayReservationManager : IAsyncDisposable
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(5);
 
     private readonly Lock _gate = new();
     private readonly Libp2pSwitch _switch;
     private readonly IReadOnlyList<Multiaddr> _relays;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private CancellationTokenSource? _wanted;
-    private Task _keeping = Task.CompletedTask;
+    private CancellationTokenSource? _enabled;
+    private Task _running = Task.CompletedTask;
 
-    /// <summary>Creates the manager. No reservations are requested until <see cref="Want"/> is called.</summary>
+    /// <summary>Creates the manager. No reservations are requested until <see cref="SetEnabled"/> is called.</summary>
     /// <param name="peers">The switch, which must have the relay transport (<see cref="RelayExtensions.UseRelays"/>).</param>
     /// <param name="relays">The relay addresses, each with its <c>/p2p</c> component.</param>
     /// <param name="time">The time provider.</param>
     /// <param name="logger">The logger.</param>
     /// <exception cref="ArgumentException">A relay address has no peer id.</exception>
-    public RelayReservations(Libp2pSwitch peers, IReadOnlyList<Multiaddr> relays, TimeProvider? time = null, ILogger<RelayReservations>? logger = null)
+    public RelayReservationManager(Libp2pSwitch peers, IReadOnlyList<Multiaddr> relays, TimeProvider? time = null, ILogger<RelayReservationManager>? logger = null)
     {
         ArgumentNullException.ThrowIfNull(relays);
-        if (relays.FirstOrDefault(r => r.PeerId is null) is { } nameless)
+        if (relays.FirstOrDefault(r => r.PeerId is null) is { } withoutPeerId)
         {
-            throw new ArgumentException($"Relay address '{nameless}' has no peer id. Append /p2p/<peer id>.", nameof(relays));
+            throw new ArgumentException($"Relay address '{withoutPeerId}' has no peer id. Append /p2p/<peer id>.", nameof(relays));
         }
 
         _switch = peers;
         _relays = relays;
         _time = time ?? TimeProvider.System;
-        _logger = logger ?? NullLogger<RelayReservations>.Instance;
+        _logger = logger ?? NullLogger<RelayReservationManager>.Instance;
     }
 
     /// <summary>Enables or disables the reservations. A publicly reachable peer does not need them.</summary>
-    public void Want(bool wanted)
+    public void SetEnabled(bool enabled)
     {
         lock (_gate)
         {
-            if (wanted && _wanted is null)
+            if (enabled && _enabled is null)
             {
-                var stop = _wanted = new CancellationTokenSource();
-                var before = _keeping;
-                _keeping = Task.Run(async () =>
+                var stop = _enabled = new CancellationTokenSource();
+                var previous = _running;
+                _running = Task.Run(async () =>
                 {
-                    await before.ConfigureAwait(false);
-                    await Task.WhenAll(_relays.Select(r => KeepAsync(r, stop.Token))).ConfigureAwait(false);
+                    await previous.ConfigureAwait(false);
+                    await Task.WhenAll(_relays.Select(r => MaintainReservationAsync(r, stop.Token))).ConfigureAwait(false);
                 });
             }
-            else if (!wanted)
+            else if (!enabled)
             {
-                _wanted?.Cancel();
-                _wanted = null;
+                _enabled?.Cancel();
+                _enabled = null;
             }
         }
     }
@@ -67,13 +67,13 @@ public sealed class RelayReservations : IAsyncDisposable
     /// <summary>Releases the reservations.</summary>
     public async ValueTask DisposeAsync()
     {
-        Want(false);
-        await _keeping.ConfigureAwait(false);
+        SetEnabled(false);
+        await _running.ConfigureAwait(false);
     }
 
-    private async Task KeepAsync(Multiaddr relay, CancellationToken stop)
+    private async Task MaintainReservationAsync(Multiaddr relay, CancellationToken stop)
     {
-        var pause = FirstPause;
+        var backoff = InitialBackoff;
         while (!stop.IsCancellationRequested)
         {
             try
@@ -82,8 +82,8 @@ public sealed class RelayReservations : IAsyncDisposable
                 await using (listener.ConfigureAwait(false))
                 {
                     _logger.LogInformation("Reservation acquired: this peer is reachable through relay {Relay}", relay);
-                    pause = FirstPause;
-                    await UntilEndAsync((CircuitListener)listener, stop).ConfigureAwait(false);
+                    backoff = InitialBackoff;
+                    await WaitUntilEndedAsync((CircuitListener)listener, stop).ConfigureAwait(false);
                 }
             }
             catch (IOException e)
@@ -95,14 +95,14 @@ public sealed class RelayReservations : IAsyncDisposable
                 return;
             }
 
-            await Task.Delay(pause, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
+            await Task.Delay(backoff, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
         }
     }
 
-    private static async Task UntilEndAsync(CircuitListener listener, CancellationToken stop)
+    private static async Task WaitUntilEndedAsync(CircuitListener listener, CancellationToken stop)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(listener.Ended, stop);
-        await Task.Delay(Timeout.Infinite, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(listener.Ended, stop);
+        await Task.Delay(Timeout.Infinite, linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -4,16 +4,16 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 public sealed partial class GossipSubService
 {
-    private const int BeatsBetweenAddresses = 60;
+    private const int AddressRefreshTicks = 60;
     private const string MeshTag = "gossipsub-mesh";
-    private long _beats;
-    private IReadOnlySet<PeerId> _kept = new HashSet<PeerId>();
+    private long _heartbeats;
+    private IReadOnlySet<PeerId> _protectedPeers = new HashSet<PeerId>();
 
-    private void Beat()
+    private void OnHeartbeat()
     {
         try
         {
-            if (Interlocked.Increment(ref _beats) % BeatsBetweenAddresses == 0)
+            if (Interlocked.Increment(ref _heartbeats) % AddressRefreshTicks == 0)
             {
                 RefreshAddresses();
             }
@@ -22,7 +22,7 @@ public sealed partial class GossipSubService
             {
                 _router.Heartbeat(Now(), _effects);
                 Dispatch(null);
-                KeepMeshes();
+                ProtectMeshPeers();
             }
         }
         catch (Exception e)
@@ -33,20 +33,20 @@ public sealed partial class GossipSubService
     }
 
     /// <summary>Protects mesh peers from being disconnected when the switch trims connections.</summary>
-    private void KeepMeshes()
+    private void ProtectMeshPeers()
     {
-        var meshes = _router.MeshPeers();
-        foreach (var peer in _kept.Except(meshes))
+        var meshes = _router.GetAllMeshPeers();
+        foreach (var peer in _protectedPeers.Except(meshes))
         {
-            _network.Protect(peer, MeshTag, needed: false);
+            _network.Protect(peer, MeshTag, isProtected: false);
         }
 
-        foreach (var peer in meshes.Except(_kept))
+        foreach (var peer in meshes.Except(_protectedPeers))
         {
-            _network.Protect(peer, MeshTag, needed: true);
+            _network.Protect(peer, MeshTag, isProtected: true);
         }
 
-        _kept = meshes;
+        _protectedPeers = meshes;
     }
 
     /// <summary>Polls the remote IP addresses of all peers, because the switch does not report additional connections to a connected peer.</summary>
@@ -60,7 +60,7 @@ public sealed partial class GossipSubService
 
         foreach (var peer in peers)
         {
-            var addresses = _network.RemoteIpsOf(peer);
+            var addresses = _network.GetRemoteIps(peer);
             lock (_gate)
             {
                 _router.SetAddresses(peer, addresses);

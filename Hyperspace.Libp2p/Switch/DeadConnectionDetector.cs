@@ -5,23 +5,23 @@ namespace Hyperspace.Libp2p.Switch;
 /// be busy. A connection is dead only if the peer responds on another connection in the meantime.
 /// </summary>
 /// <typeparam name="T">The connection type.</typeparam>
-internal sealed class SilenceRule<T>
+internal sealed class DeadConnectionDetector<T>
     where T : notnull
 {
     /// <summary>The interval between checks. A probe sent at one check should have a response by the next.</summary>
-    public static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
+    public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The number of checks after which a connection is dead if it stayed unresponsive while another connection to the peer responded.</summary>
-    public const int LooksUntilDead = 10;
+    public const int ChecksUntilDead = 10;
 
     /// <summary>The number of checks with all connections unresponsive after which the peer is redialed.</summary>
-    public const int LooksUntilDial = 4;
+    public const int ChecksUntilRedial = 4;
 
     /// <summary>The number of checks between redials.</summary>
-    public const int LooksBetweenDials = 8;
+    public const int ChecksBetweenRedials = 8;
 
     private readonly Dictionary<T, int> _strikes = [];
-    private int _allSilent;
+    private int _allUnresponsiveChecks;
 
     /// <summary>The result of a check.</summary>
     /// <param name="Dead">The connections to abort.</param>
@@ -32,41 +32,41 @@ internal sealed class SilenceRule<T>
     /// <summary>Checks the peer's connections.</summary>
     /// <param name="connections">All connections to the peer, each with a flag that is true if nothing was received since its probe.</param>
     /// <param name="sinceLast">The time since the previous check, or since the first probe.</param>
-    public Verdict Look(IReadOnlyCollection<(T Connection, bool Silent)> connections, TimeSpan sinceLast)
+    public Verdict Check(IReadOnlyCollection<(T Connection, bool Silent)> connections, TimeSpan sinceLast)
     {
-        var silent = connections.Count(c => c.Silent);
-        if (silent == 0)
+        var unresponsive = connections.Count(c => c.Silent);
+        if (unresponsive == 0)
         {
             _strikes.Clear();
             return new Verdict([], Dial: false, Done: true);
         }
 
-        if (sinceLast > 2 * Step)
+        if (sinceLast > 2 * CheckInterval)
         {
             // This process was paused, so responses may have arrived that it has not read yet.
             return new Verdict([], Dial: false, Done: false);
         }
 
-        if (silent == connections.Count)
+        if (unresponsive == connections.Count)
         {
-            var waited = ++_allSilent - LooksUntilDial;
-            return new Verdict([], Dial: waited >= 0 && waited % LooksBetweenDials == 0, Done: false);
+            var waited = ++_allUnresponsiveChecks - ChecksUntilRedial;
+            return new Verdict([], Dial: waited >= 0 && waited % ChecksBetweenRedials == 0, Done: false);
         }
 
-        _allSilent = 0;
+        _allUnresponsiveChecks = 0;
         List<T> dead = [];
-        foreach (var (connection, isSilent) in connections)
+        foreach (var (connection, isUnresponsive) in connections)
         {
-            if (!isSilent)
+            if (!isUnresponsive)
             {
                 _strikes.Remove(connection);
             }
-            else if ((_strikes[connection] = _strikes.GetValueOrDefault(connection) + 1) >= LooksUntilDead)
+            else if ((_strikes[connection] = _strikes.GetValueOrDefault(connection) + 1) >= ChecksUntilDead)
             {
                 dead.Add(connection);
             }
         }
 
-        return new Verdict(dead, Dial: false, Done: dead.Count == silent);
+        return new Verdict(dead, Dial: false, Done: dead.Count == unresponsive);
     }
 }

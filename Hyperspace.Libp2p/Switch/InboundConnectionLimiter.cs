@@ -4,23 +4,23 @@ namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>The rate and concurrency limits for inbound connection upgrades.</summary>
 /// <param name="PerSecond">The maximum average number of upgrades per second. The burst size is twice this value.</param>
-/// <param name="AtOnce">The maximum number of concurrent upgrades.</param>
-internal readonly record struct InboundLimits(int PerSecond, int AtOnce);
+/// <param name="MaxConcurrent">The maximum number of concurrent upgrades.</param>
+internal readonly record struct InboundLimits(int PerSecond, int MaxConcurrent);
 
 /// <summary>
 /// Limits the rate and concurrency of inbound connection upgrades, in total and per IP group. Connections rejected by their group's limit do not consume the
 /// shared capacity.
 /// </summary>
-internal sealed class InboundGate(InboundLimits all, InboundLimits perIp, TimeProvider time)
+internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimits perIp, TimeProvider time)
 {
-    private const int SweepAt = 1024;
+    private const int SweepThreshold = 1024;
 
     private readonly Lock _gate = new();
-    private readonly Bucket _all = new(all, time);
+    private readonly Bucket _total = new(total, time);
     private readonly Dictionary<IPAddress, Bucket> _byIp = [];
 
     /// <summary>The number of tracked IP groups.</summary>
-    public int Tracked
+    public int TrackedGroupCount
     {
         get
         {
@@ -39,22 +39,22 @@ internal sealed class InboundGate(InboundLimits all, InboundLimits perIp, TimePr
     {
         lock (_gate)
         {
-            Bucket? own = null;
-            if (group is not null && !_byIp.TryGetValue(group, out own))
+            Bucket? groupBucket = null;
+            if (group is not null && !_byIp.TryGetValue(group, out groupBucket))
             {
-                own = new Bucket(perIp, time);
+                groupBucket = new Bucket(perIp, time);
             }
 
-            if ((own is not null && !own.HasRoom()) || !_all.HasRoom())
+            if ((groupBucket is not null && !groupBucket.HasCapacity()) || !_total.HasCapacity())
             {
                 return false;
             }
 
-            _all.Take();
-            if (own is not null)
+            _total.Take();
+            if (groupBucket is not null)
             {
-                own.Take();
-                _byIp[group!] = own;
+                groupBucket.Take();
+                _byIp[group!] = groupBucket;
                 Sweep();
             }
 
@@ -67,7 +67,7 @@ internal sealed class InboundGate(InboundLimits all, InboundLimits perIp, TimePr
     {
         lock (_gate)
         {
-            _all.Running--;
+            _total.Running--;
             if (group is not null)
             {
                 _byIp[group].Running--;
@@ -78,11 +78,11 @@ internal sealed class InboundGate(InboundLimits all, InboundLimits perIp, TimePr
     /// <summary>Evicts idle, fully refilled buckets. The total rate limit bounds the number of remaining buckets.</summary>
     private void Sweep()
     {
-        if (_byIp.Count >= SweepAt)
+        if (_byIp.Count >= SweepThreshold)
         {
             foreach (var (group, bucket) in _byIp)
             {
-                if (bucket.IsFresh())
+                if (bucket.IsIdle())
                 {
                     _byIp.Remove(group);
                 }
@@ -97,13 +97,13 @@ internal sealed class InboundGate(InboundLimits all, InboundLimits perIp, TimePr
 
         public int Running { get; set; }
 
-        public bool HasRoom()
+        public bool HasCapacity()
         {
             Refill();
-            return _tokens >= 1 && Running < limits.AtOnce;
+            return _tokens >= 1 && Running < limits.MaxConcurrent;
         }
 
-        public bool IsFresh()
+        public bool IsIdle()
         {
             Refill();
             return Running == 0 && _tokens >= 2.0 * limits.PerSecond;

@@ -7,14 +7,14 @@ namespace Hyperspace.Libp2p.GossipSub;
 /// Counts the peers per IP address for the IP colocation factor (P6). IPv6 addresses are grouped by /64, which one host can own entirely. IPv4-mapped IPv6
 /// addresses count as IPv4.
 /// </summary>
-internal sealed class ColocationCount(int threshold, IReadOnlyList<IPNetwork> whitelist)
+internal sealed class IpColocationTracker(int threshold, IReadOnlyList<IPNetwork> whitelist)
 {
     private readonly Dictionary<IPAddress, HashSet<PeerScoreRecord>> _peers = [];
 
     /// <summary>Sets the addresses that a peer is counted under.</summary>
     public void Set(PeerScoreRecord peer, IEnumerable<IPAddress> addresses)
     {
-        var next = addresses.Select(Counted).OfType<IPAddress>().ToHashSet();
+        var next = addresses.Select(GetIpGroup).OfType<IPAddress>().ToHashSet();
         if (peer.Addresses is { } before)
         {
             foreach (var address in before.Where(a => !next.Contains(a)))
@@ -32,16 +32,16 @@ internal sealed class ColocationCount(int threshold, IReadOnlyList<IPNetwork> wh
 
             if (peers.Add(peer))
             {
-                Changed(peers);
+                InvalidateScores(peers);
             }
         }
 
         peer.Addresses = next.Count > 0 ? next : null;
-        peer.Changed();
+        peer.Invalidate();
     }
 
     /// <summary>Returns the P6 value: for each of the peer's addresses, the square of the number of peers above the threshold, summed.</summary>
-    public double SurplusOf(PeerScoreRecord peer)
+    public double GetColocationFactor(PeerScoreRecord peer)
     {
         var sum = 0.0;
         foreach (var address in peer.Addresses ?? [])
@@ -62,11 +62,11 @@ internal sealed class ColocationCount(int threshold, IReadOnlyList<IPNetwork> wh
             _peers.Remove(address);
         }
 
-        Changed(peers);
+        InvalidateScores(peers);
     }
 
     /// <summary>Invalidates the cached scores of all peers that share an address, after a peer is added or removed.</summary>
-    private void Changed(HashSet<PeerScoreRecord> peers)
+    private void InvalidateScores(HashSet<PeerScoreRecord> peers)
     {
         if (peers.Count < threshold)
         {
@@ -75,14 +75,14 @@ internal sealed class ColocationCount(int threshold, IReadOnlyList<IPNetwork> wh
 
         foreach (var peer in peers)
         {
-            peer.Changed();
+            peer.Invalidate();
         }
     }
 
     /// <summary>Returns the address group that an address is counted under, or null if the address is whitelisted.</summary>
-    private IPAddress? Counted(IPAddress address)
+    private IPAddress? GetIpGroup(IPAddress address)
     {
         address = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-        return whitelist.Any(n => n.Contains(address)) ? null : IpGroup.Of(address);
+        return whitelist.Any(n => n.Contains(address)) ? null : IpGroup.From(address);
     }
 }

@@ -2,7 +2,7 @@ namespace Hyperspace.Libp2p;
 
 /// <summary>A token bucket that limits how many traces can start in this process. This type is thread-safe.</summary>
 /// <param name="time">The time provider.</param>
-public sealed class TraceRate(TimeProvider time)
+public sealed class TraceRateLimiter(TimeProvider time)
 {
     /// <summary>The maximum number of traces in a burst.</summary>
     public const int Burst = 600;
@@ -21,10 +21,10 @@ public sealed class TraceRate(TimeProvider time)
     private readonly Lock _gate = new();
     private readonly long _started = time.GetTimestamp();
     private long _intervals;
-    private long _room = Burst;
+    private long _tokens = Burst;
 
     /// <summary>Whether a trace can start now.</summary>
-    public bool HasRoom => Volatile.Read(ref _room) > 0 || Intervals > Volatile.Read(ref _intervals);
+    public bool HasTokens => Volatile.Read(ref _tokens) > 0 || Intervals > Volatile.Read(ref _intervals);
 
     private long Intervals => time.GetElapsedTime(_started).Ticks / Interval.Ticks;
 
@@ -34,9 +34,9 @@ public sealed class TraceRate(TimeProvider time)
         lock (_gate)
         {
             var intervals = Intervals;
-            var room = Math.Min(Burst, _room + ((intervals - _intervals) * PerInterval));
-            (_intervals, _room) = (intervals, Math.Max(0, room - 1));
-            return room > 0;
+            var tokens = Math.Min(Burst, _tokens + ((intervals - _intervals) * PerInterval));
+            (_intervals, _tokens) = (intervals, Math.Max(0, tokens - 1));
+            return tokens > 0;
         }
     }
 }
