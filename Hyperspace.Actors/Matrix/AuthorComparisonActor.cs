@@ -14,7 +14,7 @@ namespace Hyperspace.Actors.Matrix;
 internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
 {
     // Changes are batched for this long.
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(2);
 
     private readonly IActorRef _matrix;
     private readonly IReadOnlyActorRegistry _registry;
@@ -25,7 +25,7 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
     public AuthorComparisonActor(IActorRef matrix, IReadOnlyActorRegistry registry, MatrixServices services)
     {
         (_matrix, _registry, _services) = (matrix, registry, services);
-        Receive<OutcomesChanged>(_ => CompareSoon());
+        Receive<OutcomesChanged>(_ => ScheduleComparison());
         Receive<CompareDue>(_ => RequestAgreement());
         Receive<Agreement>(OnAgreement);
         Receive<Compared>(compared =>
@@ -44,11 +44,11 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
 
     protected override void PreStart() => RequestAgreement();
 
-    private void CompareSoon()
+    private void ScheduleComparison()
     {
         if (!Timers.IsTimerActive(nameof(CompareDue)))
         {
-            Timers.StartSingleTimer(nameof(CompareDue), CompareDue.Instance, Interval);
+            Timers.StartSingleTimer(nameof(CompareDue), CompareDue.Instance, DebounceDelay);
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
     {
         if (_registry.TryGet<ActorKeys.Reputation>(out _))
         {
-            _matrix.Tell(new GetAgreement(WithOpinions: !_comparing));
+            _matrix.Tell(new GetAgreement(IncludeOpinions: !_comparing));
         }
     }
 
@@ -71,7 +71,7 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
         Report(new ReputationCommands.Replayed(ReplaySources.Recent, agreement.Recent));
         if (_comparing || agreement.Opinions is not { } opinions)
         {
-            CompareSoon();
+            ScheduleComparison();
             return;
         }
 
@@ -100,8 +100,8 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
     }
 
     /// <summary>Requests agreement data from the matrix actor. The reply is <see cref="Agreement"/>.</summary>
-    /// <param name="WithOpinions">Whether to include <see cref="Agreement.Opinions"/>, which can be large.</param>
-    public sealed record GetAgreement(bool WithOpinions);
+    /// <param name="IncludeOpinions">Whether to include <see cref="Agreement.Opinions"/>, which can be large.</param>
+    public sealed record GetAgreement(bool IncludeOpinions);
 
     /// <summary>The agreement between other authors' outcomes and this peer's outcomes.</summary>
     /// <param name="Predictions">How well each author's earlier outcomes predicted the local outcomes recorded since the last request.</param>

@@ -11,23 +11,23 @@ namespace Hyperspace.Actors.Matrix;
 /// <param name="failure">The reply to send to callers whose changes could not be written.</param>
 internal sealed class GroupCommit(MatrixStore store, Action schedule, Refusal failure)
 {
-    private readonly List<(Action Done, IActorRef? ReplyTo)> _waiting = [];
+    private readonly List<(Action Done, IActorRef? ReplyTo)> _pending = [];
     private bool _isScheduled;
-    private Task _done = Task.CompletedTask;
+    private Task _callbacksCompleted = Task.CompletedTask;
 
     /// <summary>Schedules a commit if there are uncommitted changes or a callback is given.</summary>
-    /// <param name="done">
+    /// <param name="onCommitted">
     /// The callback to run after the commit. Callbacks run in call order, and may run on any thread if the commit waits for the peer's database.
     /// </param>
     /// <param name="replyTo">The actor that receives a refusal if the commit fails, in which case the callback does not run.</param>
-    public void Schedule(Action? done = null, IActorRef? replyTo = null)
+    public void Schedule(Action? onCommitted = null, IActorRef? replyTo = null)
     {
-        if (done is not null)
+        if (onCommitted is not null)
         {
-            _waiting.Add((done, replyTo));
+            _pending.Add((onCommitted, replyTo));
         }
 
-        if (!_isScheduled && (store.IsDirty || done is not null))
+        if (!_isScheduled && (store.IsDirty || onCommitted is not null))
         {
             _isScheduled = true;
             schedule();
@@ -39,15 +39,15 @@ internal sealed class GroupCommit(MatrixStore store, Action schedule, Refusal fa
     public void Commit()
     {
         _isScheduled = false;
-        var waiting = _waiting.ToList();
-        _waiting.Clear();
+        var pending = _pending.ToList();
+        _pending.Clear();
         try
         {
             store.Commit();
         }
         catch (SqliteException)
         {
-            foreach (var (_, replyTo) in waiting)
+            foreach (var (_, replyTo) in pending)
             {
                 replyTo?.Tell(failure);
             }
@@ -55,13 +55,13 @@ internal sealed class GroupCommit(MatrixStore store, Action schedule, Refusal fa
             throw;
         }
 
-        if (waiting.Count > 0)
+        if (pending.Count > 0)
         {
-            _done = DoAsync(_done, store.SaveAsync(), waiting);
+            _callbacksCompleted = RunCallbacksAsync(_callbacksCompleted, store.SaveAsync(), pending);
         }
     }
 
-    private static async Task DoAsync(Task earlier, Task saved, List<(Action Done, IActorRef? ReplyTo)> waiting)
+    private static async Task RunCallbacksAsync(Task earlier, Task saved, List<(Action Done, IActorRef? ReplyTo)> pending)
     {
         await earlier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
@@ -72,12 +72,12 @@ internal sealed class GroupCommit(MatrixStore store, Action schedule, Refusal fa
         {
             var refusal = new Refusal(ErrorCodes.JournalFailed, $"The change was applied locally but not saved to the database. "
                 + $"The change is lost if this process exits before the database is available again. {e.Message}");
-            waiting.ForEach(w => w.ReplyTo?.Tell(refusal, ActorRefs.NoSender));
+            pending.ForEach(w => w.ReplyTo?.Tell(refusal, ActorRefs.NoSender));
 
             // Callbacks without a caller to notify still run, because the local file has their changes.
-            waiting.RemoveAll(w => w.ReplyTo is not null);
+            pending.RemoveAll(w => w.ReplyTo is not null);
         }
 
-        waiting.ForEach(w => w.Done());
+        pending.ForEach(w => w.Done());
     }
 }

@@ -10,16 +10,16 @@ namespace Hyperspace.Actors.Matrix;
 /// <summary>Handles requests from child actors and <c>matrix.sync</c> requests from neighbors.</summary>
 internal sealed partial class MatrixActor
 {
-    private void ReceivesOfChildren()
+    private void RegisterChildHandlers()
     {
-        ReceivesOfSync();
+        RegisterSyncHandlers();
         Receive<AuthorComparisonActor.GetAgreement>(get =>
             Sender.Tell(
                 new AuthorComparisonActor.Agreement(
                     _state.TakePredictions(),
                     _state.Replay(),
                     _state.ReplayRecent(),
-                    get.WithOpinions ? _state.Opinions() : null
+                    get.IncludeOpinions ? _state.GetOpinions() : null
                 )
             )
         );
@@ -28,7 +28,7 @@ internal sealed partial class MatrixActor
         {
             _embeddings!.PutBatch(embedded.Capabilities, embedded.Vectors);
             _commits.Schedule();
-            Sender.Tell(new EmbedderActor.BatchStored(embedded.Capabilities.Count, embedded.Failure, _embeddings.Pause));
+            Sender.Tell(new EmbedderActor.BatchStored(embedded.Capabilities.Count, embedded.Failure, _embeddings.Backoff));
         });
         Receive<EmbedderActor.QueryEmbedded>(embedded =>
         {
@@ -37,11 +37,11 @@ internal sealed partial class MatrixActor
                 _embeddings!.PutQuery(embedded.Query, vector);
             }
 
-            embedded.ReplyTo.Tell(AnswerTo(embedded.Request));
+            embedded.ReplyTo.Tell(CreateReply(embedded.Request));
         });
     }
 
-    private void ReceivesOfSync()
+    private void RegisterSyncHandlers()
     {
         Receive<MatrixSyncRequest>(request =>
         {
@@ -51,46 +51,46 @@ internal sealed partial class MatrixActor
                 _commits.Commit();
             }
 
-            Sender.Tell(MatrixSync.Answer(_state, request, _services.Random));
+            Sender.Tell(MatrixSync.CreateReply(_state, request, _services.Random));
         });
-        Receive<MatrixSyncMessages.GetDigests>(_ => Sender.Tell(new MatrixSyncMessages.Digests(MatrixSync.Requests(_state.Proofs))));
+        Receive<MatrixSyncMessages.GetDigests>(_ => Sender.Tell(new MatrixSyncMessages.Digests(MatrixSync.CreateRequests(_state.Proofs))));
         Receive<MatrixSyncMessages.FindMissing>(find =>
             Sender.Tell(new MatrixSyncMessages.Missing([.. find.Keys.Where(k => !_state.Proofs.Contains(k) && !_state.Rejected.Contains(k))]))
         );
         Receive<MatrixSyncMessages.Merge>(merge =>
         {
-            var hasNews = false;
+            var hasChanges = false;
             foreach (var (envelope, delta) in merge.Deltas)
             {
-                hasNews |= Merge(envelope, delta);
+                hasChanges |= Merge(envelope, delta);
             }
 
-            Sender.Tell(new MatrixSyncMessages.Merged(hasNews));
+            Sender.Tell(new MatrixSyncMessages.Merged(hasChanges));
         });
     }
 
-    private void OutcomesChanged() => _comparison.Tell(AuthorComparisonActor.OutcomesChanged.Instance);
+    private void NotifyOutcomesChanged() => _comparison.Tell(AuthorComparisonActor.OutcomesChanged.Instance);
 
     // Votes and runs do not wait for the model. They use the cached vector if the query was searched earlier.
-    private IReadOnlyList<Scored> EmbeddedHits(string query) => _embeddings?.Rank(query) ?? [];
+    private IReadOnlyList<Scored> GetEmbeddingHits(string query) => _embeddings?.Rank(query) ?? [];
 
-    private void AnswerWithEmbedding(string query, object request)
+    private void ReplyWithEmbedding(string query, object request)
     {
-        if (_embeddings?.Needs(query) == true)
+        if (_embeddings?.NeedsQueryVector(query) == true)
         {
             _embedder.Tell(new EmbedderActor.EmbedQuery(query, request, Sender));
         }
         else
         {
-            Sender.Tell(AnswerTo(request));
+            Sender.Tell(CreateReply(request));
         }
     }
 
-    private object AnswerTo(object request) =>
+    private object CreateReply(object request) =>
         request switch
         {
-            MatrixCommands.Search search => new MatrixHits(_state.Search(search.Query, search.Types, search.Limit, EmbeddedHits(search.Query))),
-            MatrixMessages.Score score => new MatrixMessages.Scores(_state.Score(score.Query, EmbeddedHits(score.Query))),
+            MatrixCommands.Search search => new MatrixHits(_state.Search(search.Query, search.Types, search.Limit, GetEmbeddingHits(search.Query))),
+            MatrixMessages.Score score => new MatrixMessages.Scores(_state.Score(score.Query, GetEmbeddingHits(score.Query))),
             _ => throw new ArgumentOutOfRangeException(nameof(request), request, "This request type does not use embeddings."),
         };
 }

@@ -29,13 +29,13 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     private static readonly TimeSpan FullWarningInterval = TimeSpan.FromMinutes(10);
 
     // Rejected envelopes are requested again after one to two of these intervals.
-    private static readonly TimeSpan RejectedInterval = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan RejectedKeyAgingInterval = TimeSpan.FromMinutes(15);
 
     // Using another author's vote to choose the mixture costs one search, so it is rate limited.
-    private const int ValidationsPerSecond = 8;
+    private const int MaxValidationsPerSecond = 8;
 
     private readonly MatrixServices _services;
-    private readonly string _self;
+    private readonly string _localPeerId;
     private readonly IActorRef _gossip;
     private readonly MatrixState _state;
     private readonly GroupCommit _commits;
@@ -52,18 +52,18 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     public MatrixActor(MatrixServices services, IReadOnlyActorRegistry registry)
     {
         _services = services;
-        _self = services.Identity.PeerId.ToString();
+        _localPeerId = services.Identity.PeerId.ToString();
         _gossip = registry.Get<ActorKeys.Gossip>();
-        var store = MatrixStore.Open(services.DataDirectory, out var replaced);
-        if (replaced is not null)
+        var store = MatrixStore.Open(services.DataDirectory, out var resetReason);
+        if (resetReason is not null)
         {
-            _log.Warning("The matrix is starting empty. The old database file was renamed because {0}. Gossiped data will be restored from neighbors.", replaced);
+            _log.Warning("The matrix is starting empty. The old database file was renamed because {0}. Gossiped data will be restored from neighbors.", resetReason);
         }
 
         try
         {
-            store.Share(services.Share);
-            _state = new MatrixState(store, _self, services.Trust);
+            store.AttachDatabase(services.RowWriterFactory);
+            _state = new MatrixState(store, _localPeerId, services.Trust);
         }
         catch
         {
@@ -73,7 +73,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
 
         var self = Self;
-        _commits = new GroupCommit(store, () => self.Tell(Tick.Commit), Unwritten);
+        _commits = new GroupCommit(store, () => self.Tell(Tick.Commit), WriteFailedRefusal);
         if (services.Embedder is { } model)
         {
             if (model.Missing.Length == 0)
@@ -94,30 +94,30 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MatrixCommands.Search>(search =>
         {
-            if (MatrixChecks.Of(search) is { } refusal)
+            if (MatrixValidation.Validate(search) is { } refusal)
             {
                 Sender.Tell(refusal);
             }
             else
             {
-                AnswerWithEmbedding(search.Query, search);
+                ReplyWithEmbedding(search.Query, search);
             }
         });
-        Receive<MatrixMessages.Score>(score => AnswerWithEmbedding(score.Query, score));
+        Receive<MatrixMessages.Score>(score => ReplyWithEmbedding(score.Query, score));
         Receive<MatrixMessages.GetDigest>(_ => Sender.Tell(new MatrixMessages.Digest(SHA256.HashData(_state.Model.ToCanonicalBytes()))));
-        Receive<MatrixCommands.Feedback>(Feedback);
-        Receive<MatrixCommands.Observe>(Observe);
+        Receive<MatrixCommands.Feedback>(OnFeedback);
+        Receive<MatrixCommands.Observe>(OnObserve);
         Receive<MatrixMessages.Offered>(OnOffered);
         Receive<GossipReceived>(OnGossip);
         Receive<GossipSubscribed>(_ => { });
         Receive<GossipPublished>(_ => { });
         Receive<Refusal>(refusal => _log.Warning("Failed to gossip capability outcomes: {0}", refusal.Message));
         Receive<Tick>(OnTick);
-        ReceivesOfChildren();
+        RegisterChildHandlers();
     }
 
     /// <summary>The reply to a vote that could not be written, and to all requests while the matrix actor restarts after that failure.</summary>
-    public static Refusal Unwritten { get; } =
+    public static Refusal WriteFailedRefusal { get; } =
         new(ErrorCodes.JournalFailed, "The matrix could not be written, and nothing was changed. Check the data directory's disk, then retry.");
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -127,10 +127,10 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _gossip.Tell(new GossipCommands.Subscribe(Topics.MatrixFeedback));
         _gossip.Tell(new GossipCommands.Subscribe(Topics.MatrixModel));
         Timers.StartPeriodicTimer(Tick.Expire, Tick.Expire, ExpiryInterval);
-        Timers.StartPeriodicTimer(Tick.ForgetRejected, Tick.ForgetRejected, RejectedInterval);
+        Timers.StartPeriodicTimer(Tick.ForgetRejected, Tick.ForgetRejected, RejectedKeyAgingInterval);
         foreach (var capability in _state.Unpublished)
         {
-            PublishSoon(capability);
+            SchedulePublish(capability);
         }
     }
 
@@ -138,7 +138,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     {
         if (message is MatrixCommands.Feedback)
         {
-            Sender.Tell(Unwritten);
+            Sender.Tell(WriteFailedRefusal);
         }
 
         base.PreRestart(reason, message);
@@ -161,17 +161,17 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _state.Dispose();
     }
 
-    private void Feedback(MatrixCommands.Feedback vote)
+    private void OnFeedback(MatrixCommands.Feedback vote)
     {
         // Redact first, because the query leaves this peer: as text in the vote, and as hashed words in the sums.
         var query = Redaction.Apply(vote.Query);
-        if (MatrixChecks.Of(vote with { Query = query }) is { } refusal)
+        if (MatrixValidation.Validate(vote with { Query = query }) is { } refusal)
         {
             Sender.Tell(refusal);
             return;
         }
 
-        var ordinal = _state.Learn(vote.Id, query, vote.Vote > 0, EmbeddedHits(vote.Query));
+        var ordinal = _state.Learn(vote.Id, query, vote.Vote > 0, GetEmbeddingHits(vote.Query));
         if (ordinal == 0)
         {
             Sender.Tell(
@@ -185,7 +185,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             () =>
             {
                 // Other peers reject a peer's votes on its own capabilities, so these votes count only locally.
-                if (!MatrixModel.IsOwn(_self, vote.Id))
+                if (!MatrixModel.IsOfferedBy(_localPeerId, vote.Id))
                 {
                     var envelope = MatrixGossip.SealVote(_services.Identity, vote.Id, query, vote.Vote > 0, ordinal, _services.Clock.Next());
                     _gossip.Tell(new GossipCommands.Publish(Topics.MatrixFeedback, envelope.Bytes.ToArray()), self);
@@ -195,20 +195,20 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             },
             replyTo
         );
-        PublishSoon(vote.Id);
-        OutcomesChanged();
+        SchedulePublish(vote.Id);
+        NotifyOutcomesChanged();
     }
 
-    private void Observe(MatrixCommands.Observe run)
+    private void OnObserve(MatrixCommands.Observe run)
     {
         var query = Redaction.Apply(run.Query);
-        List<CapabilityOutcome> outcomes = [.. run.Outcomes.Where(outcome => MatrixChecks.CanLearn(outcome.Id, query))];
+        List<CapabilityOutcome> outcomes = [.. run.Outcomes.Where(outcome => MatrixValidation.CanLearn(outcome.Id, query))];
         if (outcomes.Count > 0 && _state.Store.PutRun(run.RunId))
         {
-            foreach (var learnt in _state.Learn(outcomes, query, EmbeddedHits(run.Query)))
+            foreach (var capability in _state.Learn(outcomes, query, GetEmbeddingHits(run.Query)))
             {
-                PublishSoon(learnt);
-                OutcomesChanged();
+                SchedulePublish(capability);
+                NotifyOutcomesChanged();
             }
         }
 
@@ -245,13 +245,13 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
 
         var author = record.Envelope.Author.ToString();
-        if (record.Votes is { } votes && author != _self)
+        if (record.Votes is { } votes && author != _localPeerId)
         {
             foreach (var vote in votes.Votes)
             {
-                if (_state.ApplyVote(author, vote, MayValidate) == VoteResult.Applied)
+                if (_state.ApplyVote(author, vote, TryAcquireValidation) == VoteResult.Applied)
                 {
-                    OutcomesChanged();
+                    NotifyOutcomesChanged();
                 }
             }
 
@@ -265,22 +265,22 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     private bool Merge(SignedEnvelope envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
     {
-        var hasNews = _state.Merge(envelope, delta);
-        if (hasNews)
+        var hasChanges = _state.Merge(envelope, delta);
+        if (hasChanges)
         {
-            OutcomesChanged();
+            NotifyOutcomesChanged();
         }
 
         _commits.Schedule();
-        return hasNews;
+        return hasChanges;
     }
 
-    private bool MayValidate()
+    private bool TryAcquireValidation()
     {
         var second = _services.Time.GetUtcNow().ToUnixTimeSeconds();
         _validations = second == _validationSecond ? _validations + 1 : 1;
         _validationSecond = second;
-        return _validations <= ValidationsPerSecond;
+        return _validations <= MaxValidationsPerSecond;
     }
 
     private void OnTick(Tick tick)
@@ -304,9 +304,9 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
     }
 
-    private void PublishSoon(string capability)
+    private void SchedulePublish(string capability)
     {
-        if (!MatrixModel.IsOwn(_self, capability) && _unpublished.Add(capability) && _unpublished.Count == 1)
+        if (!MatrixModel.IsOfferedBy(_localPeerId, capability) && _unpublished.Add(capability) && _unpublished.Count == 1)
         {
             Timers.StartSingleTimer(Tick.Publish, Tick.Publish, PublishDelay);
         }
@@ -314,12 +314,12 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     private void Publish()
     {
-        var sums = _unpublished.Order(StringComparer.Ordinal).Select(c => _state.Model.Find(_self, c).ToWire(c)).Where(s => s.Outcomes > 0).ToList();
+        var sums = _unpublished.Order(StringComparer.Ordinal).Select(c => _state.Model.Find(_localPeerId, c).ToWire(c)).Where(s => s.Outcomes > 0).ToList();
         _unpublished.Clear();
         var self = Self;
         foreach (var (envelope, content) in MatrixGossip.SealDeltas(_services.Identity, sums, _services.Clock.Next))
         {
-            _state.Merge(envelope, [.. content.Select(s => (s.Capability, _state.Model.Find(_self, s.Capability)))]);
+            _state.Merge(envelope, [.. content.Select(s => (s.Capability, _state.Model.Find(_localPeerId, s.Capability)))]);
             _commits.Schedule(() => _gossip.Tell(new GossipCommands.Publish(Topics.MatrixModel, envelope.Bytes.ToArray()), self));
         }
     }

@@ -17,8 +17,8 @@ namespace Hyperspace.Actors.Matrix;
 /// <summary>Extension methods that add the matrix to a peer.</summary>
 public static class MatrixExtensions
 {
-    private const int MaxServed = 4;
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(4);
+    private const int MaxConcurrentSyncRequests = 4;
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>
     /// Registers <see cref="ActorKeys.Matrix"/> and serves <c>matrix.sync</c>. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>,
@@ -42,18 +42,18 @@ public static class MatrixExtensions
                     resolver.GetService<TextEmbedder>()
                 )
                 {
-                    Share = MatrixStore.Shared.WriterFor(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
+                    RowWriterFactory = MatrixStore.Shared.WriterFor(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
                 };
                 var matrix = system.ActorOf(
-                    Supervision.RestartAfterStop(ActorProps.Create(() => new MatrixActor(services, registry)), "capabilities", MatrixActor.Unwritten),
+                    Supervision.RestartAfterStop(ActorProps.Create(() => new MatrixActor(services, registry)), "capabilities", MatrixActor.WriteFailedRefusal),
                     "matrix"
                 );
                 registry.Register<ActorKeys.Matrix>(matrix);
                 var service = new SyncService<MatrixSyncRequest, MatrixSyncReply>(
                     MatrixSyncRequest.Parser,
                     _ => true,
-                    (request, cancellationToken) => matrix.Ask<MatrixSyncReply>(request, AnswerTimeout, cancellationToken),
-                    MaxServed
+                    (request, cancellationToken) => matrix.Ask<MatrixSyncReply>(request, AskTimeout, cancellationToken),
+                    MaxConcurrentSyncRequests
                 );
                 services.Rpc.Handle(RpcMethods.MatrixSync, service.Serve);
             }

@@ -25,10 +25,10 @@ public static class MatrixGossip
     public const int MaxVotes = 64;
 
     /// <summary>The maximum length of a vote's query, in characters.</summary>
-    public const int MaxQuery = 2048;
+    public const int MaxQueryLength = 2048;
 
     // Deltas are filled up to this size, which leaves space for the largest sums and the envelope's own fields.
-    private const int FullDelta = 40 * 1024;
+    private const int TargetDeltaBytes = 40 * 1024;
 
     /// <summary>
     /// The record definition for both matrix topics. <see cref="Topics.MatrixFeedback"/> accepts votes and <see cref="Topics.MatrixModel"/> accepts deltas.
@@ -52,8 +52,8 @@ public static class MatrixGossip
     }
 
     /// <summary>Returns whether an id has the form <c>{peerId}/{name}</c> or <c>{peerId}/{type}/{name}</c>.</summary>
-    internal static bool IsCapability(string id) =>
-        id.Length <= MatrixModel.MaxCapability
+    internal static bool IsCapabilityId(string id) =>
+        id.Length <= MatrixModel.MaxCapabilityIdLength
         && id.Split('/') is [var peer, .. { Length: 1 or 2 } rest]
         && rest.All(part => part.Length > 0)
         && PeerId.TryParse(peer, out _);
@@ -87,16 +87,16 @@ public static class MatrixGossip
     )
     {
         var (delta, bytes) = (new MatrixDelta(), 0);
-        foreach (var one in sums)
+        foreach (var entry in sums)
         {
-            if (bytes > 0 && bytes + one.CalculateSize() > FullDelta)
+            if (bytes > 0 && bytes + entry.CalculateSize() > TargetDeltaBytes)
             {
                 yield return Seal(delta);
                 (delta, bytes) = (new MatrixDelta(), 0);
             }
 
-            delta.Sums.Add(one);
-            bytes += one.CalculateSize();
+            delta.Sums.Add(entry);
+            bytes += entry.CalculateSize();
         }
 
         if (bytes > 0)
@@ -120,9 +120,9 @@ public static class MatrixGossip
             && votes.Votes.All(v =>
                 v.Vote is 1 or -1
                 && v.Ordinal is > 0 and <= OutcomeSums.MaxOutcomes
-                && v.Query.Length is > 0 and <= MaxQuery
-                && IsCapability(v.Capability)
-                && !MatrixModel.IsOwn(author, v.Capability)
+                && v.Query.Length is > 0 and <= MaxQueryLength
+                && IsCapabilityId(v.Capability)
+                && !MatrixModel.IsOfferedBy(author, v.Capability)
             )
             ? votes
             : null;
@@ -130,13 +130,13 @@ public static class MatrixGossip
 
     /// <summary>Parses the outcome sums in a verified envelope. Returns null if there are no sums or any are invalid.</summary>
     internal static IReadOnlyList<(string Capability, OutcomeSums Sums)>? ReadDelta(SignedEnvelope envelope) =>
-        envelope.Type == EnvelopeTypes.MatrixDelta ? SumsOf(envelope.Author.ToString(), envelope.Payload.Span) : null;
+        envelope.Type == EnvelopeTypes.MatrixDelta ? ParseSums(envelope.Author.ToString(), envelope.Payload.Span) : null;
 
     /// <summary>Parses the outcome sums in a stored envelope, which was verified before it was stored.</summary>
     internal static IReadOnlyList<(string Capability, OutcomeSums Sums)>? ReadStoredDelta(string author, byte[] envelope) =>
-        Parse(Envelope.Parser, envelope) is { } stored ? SumsOf(author, stored.Payload.Span) : null;
+        Parse(Envelope.Parser, envelope) is { } stored ? ParseSums(author, stored.Payload.Span) : null;
 
-    private static List<(string Capability, OutcomeSums Sums)>? SumsOf(string author, ReadOnlySpan<byte> payload)
+    private static List<(string Capability, OutcomeSums Sums)>? ParseSums(string author, ReadOnlySpan<byte> payload)
     {
         if (Parse(MatrixDelta.Parser, payload) is not { Sums.Count: > 0 } delta)
         {
@@ -146,7 +146,7 @@ public static class MatrixGossip
         var read = new List<(string, OutcomeSums)>(delta.Sums.Count);
         foreach (var wire in delta.Sums)
         {
-            if (!IsCapability(wire.Capability) || MatrixModel.IsOwn(author, wire.Capability) || OutcomeSums.FromWire(wire) is not { } sums)
+            if (!IsCapabilityId(wire.Capability) || MatrixModel.IsOfferedBy(author, wire.Capability) || OutcomeSums.FromWire(wire) is not { } sums)
             {
                 return null;
             }

@@ -19,8 +19,8 @@ internal static class MatrixMessages
 
     /// <summary>How well a capability matches a query.</summary>
     /// <param name="Score">The score relative to the other hits, above 0 and at most 1. Even the best hit may be irrelevant to the query.</param>
-    /// <param name="Proven">The evidence of relevance that does not depend on keywords, such as successes on similar queries, from 0 to 1.</param>
-    public readonly record struct Match(double Score, double Proven);
+    /// <param name="Evidence">The evidence of relevance that does not depend on keywords, such as successes on similar queries, from 0 to 1.</param>
+    public readonly record struct Match(double Score, double Evidence);
 
     /// <summary>Requests a hash for comparing the models of two peers. The reply is <see cref="Digest"/>.</summary>
     public sealed record GetDigest;

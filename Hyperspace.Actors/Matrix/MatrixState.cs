@@ -17,7 +17,7 @@ internal sealed class MatrixState : IDisposable
     // The minimum weight that an author needs for its votes to influence the choice of mixture.
     private const double MinWeightToValidate = 0.5;
 
-    private readonly string _self;
+    private readonly string _localPeerId;
     private readonly ITrust? _trust;
     private readonly MatrixModel _model;
     private readonly MatrixEviction _eviction;
@@ -26,29 +26,29 @@ internal sealed class MatrixState : IDisposable
     private readonly RecentSums _recent = new();
     private readonly Dictionary<string, Tally> _predictions = new(StringComparer.Ordinal);
     private Func<string, double> _weightOf;
-    private long _weighed = -1;
-    private int _weighedAuthors;
+    private long _trustVersion = -1;
+    private int _weightedAuthorCount;
 
     /// <summary>Loads the state from a store.</summary>
     /// <param name="store">The backing store.</param>
     /// <param name="self">The id of this peer.</param>
     /// <param name="trust">The source of author weights, or null to weight all authors equally.</param>
-    /// <param name="most">The maximum total size of the sums and envelopes, in the units of <see cref="MatrixEviction"/>.</param>
-    public MatrixState(MatrixStore store, string self, ITrust? trust, long most = MatrixEviction.MaxSize)
+    /// <param name="maxSize">The maximum total size of the sums and envelopes, in the units of <see cref="MatrixEviction"/>.</param>
+    public MatrixState(MatrixStore store, string self, ITrust? trust, long maxSize = MatrixEviction.MaxSize)
     {
-        (Store, _self, _trust, _weightOf) = (store, self, trust, trust is null ? _ => 1 : trust.WeightOf);
+        (Store, _localPeerId, _trust, _weightOf) = (store, self, trust, trust is null ? _ => 1 : trust.WeightOf);
         _model = new MatrixModel(self);
         Proofs = store.LoadSums(_model);
         _model.Changed += StoreSums;
-        _eviction = new MatrixEviction(_model, Proofs, trust, most);
-        OwnOutcomes = store.LoadOutcomes();
+        _eviction = new MatrixEviction(_model, Proofs, trust, maxSize);
+        LocalOutcomes = store.LoadOutcomes();
         Index = new CapabilityIndex(store, self);
         _outcomes = new OutcomeRanker(_model, self, WeightOf);
         _ranker = new MatrixRanker(Index, _outcomes);
         var counters = store.LoadCounters();
         _eviction.Shrink();
         store.Commit();
-        Fusion = Fusion.Of([.. Fusion.Mixtures.Select((_, i) => counters.GetValueOrDefault($"credit-{i}", -1))], (int)counters.GetValueOrDefault("trials", -1));
+        Fusion = Fusion.Restore([.. Fusion.Mixtures.Select((_, i) => counters.GetValueOrDefault($"credit-{i}", -1))], (int)counters.GetValueOrDefault("trials", -1));
     }
 
     /// <summary>The backing store.</summary>
@@ -67,33 +67,33 @@ internal sealed class MatrixState : IDisposable
     public CapabilityIndex Index { get; }
 
     /// <summary>This peer's latest outcomes.</summary>
-    public OwnOutcomes OwnOutcomes { get; private set; }
+    public LocalOutcomes LocalOutcomes { get; private set; }
 
     /// <summary>The accuracy statistics that select the best ranker mixture.</summary>
     public Fusion Fusion { get; private set; }
 
     /// <summary>The capabilities that have unpublished local outcomes.</summary>
-    public IEnumerable<string> Unpublished => _model.Of(_self).Where(s => s.Value.Outcomes > Proofs.OutcomesOf(_self, s.Key)).Select(s => s.Key);
+    public IEnumerable<string> Unpublished => _model.GetSums(_localPeerId).Where(s => s.Value.Outcomes > Proofs.GetProvenOutcomeCount(_localPeerId, s.Key)).Select(s => s.Key);
 
     /// <summary>Returns the capabilities that match a query, best first.</summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded)
     {
         UpdateWeights();
-        return _ranker.Search(query, types, limit, Fusion.Best(embedded.Count > 0), embedded);
+        return _ranker.Search(query, types, limit, Fusion.GetBestMixture(embedded.Count > 0), embedded);
     }
 
     /// <summary>Returns the scores of all capabilities that any ranker found for a query.</summary>
     public IReadOnlyDictionary<string, MatrixMessages.Match> Score(string query, IReadOnlyList<Scored> embedded)
     {
         UpdateWeights();
-        return _ranker.Scores(query, Fusion.Best(embedded.Count > 0), embedded);
+        return _ranker.Scores(query, Fusion.GetBestMixture(embedded.Count > 0), embedded);
     }
 
     /// <summary>Records a local outcome. Returns the number of local outcomes for the capability, or 0 if the outcome could not be recorded.</summary>
     public ulong Learn(string capability, string query, bool good, IReadOnlyList<Scored> embedded)
     {
-        Validate([(capability, good)], query, embedded);
-        return Count(capability, TermsOf(query), good);
+        EvaluateMixtures([(capability, good)], query, embedded);
+        return RecordOutcome(capability, GetTerms(query), good);
     }
 
     /// <summary>
@@ -103,9 +103,9 @@ internal sealed class MatrixState : IDisposable
     public IReadOnlyCollection<string> Learn(IReadOnlyList<CapabilityOutcome> outcomes, string query, IReadOnlyList<Scored> embedded)
     {
         // A capability that eventually succeeded was the right choice, regardless of earlier failures.
-        Validate([.. outcomes.GroupBy(o => o.Id, StringComparer.Ordinal).Select(g => (g.Key, g.Any(o => o.Ok)))], query, embedded);
-        var terms = TermsOf(query);
-        return outcomes.Where(o => Count(o.Id, terms, o.Ok) > 0).Select(o => o.Id).ToHashSet(StringComparer.Ordinal);
+        EvaluateMixtures([.. outcomes.GroupBy(o => o.Id, StringComparer.Ordinal).Select(g => (g.Key, g.Any(o => o.Ok)))], query, embedded);
+        var terms = GetTerms(query);
+        return outcomes.Where(o => RecordOutcome(o.Id, terms, o.Ok) > 0).Select(o => o.Id).ToHashSet(StringComparer.Ordinal);
     }
 
     /// <summary>Applies another author's vote. The author's next delta provides the proof.</summary>
@@ -116,46 +116,46 @@ internal sealed class MatrixState : IDisposable
     /// </param>
     public VoteResult ApplyVote(string author, MatrixVote vote, Func<bool> mayValidate)
     {
-        if (_model.OutcomesOf(author) == 0 && (vote.Ordinal > 1 || !_eviction.Admits(author, 1)))
+        if (_model.GetOutcomeCount(author) == 0 && (vote.Ordinal > 1 || !_eviction.TryAdmit(author, 1)))
         {
-            return vote.Ordinal > 1 ? VoteResult.Early : VoteResult.Refused;
+            return vote.Ordinal > 1 ? VoteResult.OutOfOrder : VoteResult.Refused;
         }
 
         if (
             vote.Ordinal == _model.Find(author, vote.Capability).Outcomes + 1
-            && !MatrixModel.IsOwn(author, vote.Capability)
+            && !MatrixModel.IsOfferedBy(author, vote.Capability)
             && WeightOf(author) >= MinWeightToValidate
             && Index.Contains(vote.Capability)
             && mayValidate()
         )
         {
-            Validate([(vote.Capability, vote.Vote > 0)], vote.Query, []);
+            EvaluateMixtures([(vote.Capability, vote.Vote > 0)], vote.Query, []);
         }
 
-        var fate = _model.Apply(author, vote.Capability, vote.Ordinal, TermsOf(vote.Query), vote.Vote > 0);
+        var result = _model.Apply(author, vote.Capability, vote.Ordinal, GetTerms(vote.Query), vote.Vote > 0);
         _eviction.Shrink();
-        return fate;
+        return result;
     }
 
     /// <summary>Merges a verified delta, which may be one that this peer published and later lost. Returns whether the delta contained new data.</summary>
     public bool Merge(SignedEnvelope envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
     {
-        var (author, key) = (envelope.Author.ToString(), MatrixProofs.KeyOf(envelope));
-        var (news, proves) = (false, false);
-        if (_eviction.Admits(author, delta.Aggregate(0UL, (sum, d) => sum + d.Sums.Outcomes)))
+        var (author, key) = (envelope.Author.ToString(), MatrixProofs.GetKey(envelope));
+        var (hasChanges, proves) = (false, false);
+        if (_eviction.TryAdmit(author, delta.Aggregate(0UL, (sum, d) => sum + d.Sums.Outcomes)))
         {
             foreach (var (capability, sums) in delta)
             {
-                var fate = _model.Merge(author, capability, sums);
-                news |= fate == SumsResult.News;
+                var result = _model.Merge(author, capability, sums);
+                hasChanges |= result == SumsResult.Updated;
                 if (
-                    fate != SumsResult.Refused
-                    && Proofs.Put(author, capability, sums.Outcomes, (key, envelope.Bytes.Length), fate == SumsResult.Same, out var forgotten)
+                    result != SumsResult.Refused
+                    && Proofs.Put(author, capability, sums.Outcomes, (key, envelope.Bytes.Length), result == SumsResult.Same, out var releasedKey)
                 )
                 {
                     proves = true;
                     Store.PutProof(author, capability, sums.Outcomes, key);
-                    RejectEnvelope(forgotten);
+                    RejectEnvelope(releasedKey);
                 }
             }
 
@@ -171,24 +171,24 @@ internal sealed class MatrixState : IDisposable
             Store.PutEnvelope(key, author, envelope.Bytes);
         }
 
-        return news;
+        return hasChanges;
     }
 
     /// <summary>Returns the requested envelopes, up to a size limit. The store is read only for keys that it contains.</summary>
     /// <param name="wanted">The keys of the requested envelopes.</param>
-    /// <param name="most">The number of bytes after which no further envelope is added.</param>
-    public IEnumerable<byte[]> EnvelopesOf(IEnumerable<ulong> wanted, int most)
+    /// <param name="maxSize">The number of bytes after which no further envelope is added.</param>
+    public IEnumerable<byte[]> GetEnvelopes(IEnumerable<ulong> wanted, int maxSize)
     {
         foreach (var key in wanted.Where(Proofs.Contains))
         {
-            if (most <= 0)
+            if (maxSize <= 0)
             {
                 yield break;
             }
 
-            if (Store.Envelope(key) is { } envelope)
+            if (Store.FindEnvelope(key) is { } envelope)
             {
-                most -= envelope.Length;
+                maxSize -= envelope.Length;
                 yield return envelope;
             }
         }
@@ -197,44 +197,44 @@ internal sealed class MatrixState : IDisposable
     /// <summary>Replaces the capabilities that a peer offers. Returns the number that were rejected because the index is full.</summary>
     public int ReplaceOffered(MatrixMessages.Offered offered)
     {
-        var fitting = offered.Capabilities.Where(c => c.PeerId == offered.PeerId && MatrixModel.IsOwn(offered.PeerId, c.Id)).ToList();
-        foreach (var gone in Index.OfPeer(offered.PeerId).Except(fitting.Select(c => c.Id), StringComparer.Ordinal).ToList())
+        var valid = offered.Capabilities.Where(c => c.PeerId == offered.PeerId && MatrixModel.IsOfferedBy(offered.PeerId, c.Id)).ToList();
+        foreach (var removed in Index.GetIdsByPeer(offered.PeerId).Except(valid.Select(c => c.Id), StringComparer.Ordinal).ToList())
         {
-            Index.Remove(gone);
+            Index.Remove(removed);
         }
 
-        return fitting.Count(capability => !Index.Put(capability, offered.Expires.ToUnixTimeMilliseconds()));
+        return valid.Count(capability => !Index.Put(capability, offered.Expires.ToUnixTimeMilliseconds()));
     }
 
     /// <summary>Returns and resets the tally of how well other authors predicted the local outcomes since the last call. The tally is not persisted.</summary>
     public IReadOnlyList<Replay> TakePredictions()
     {
-        IReadOnlyList<Replay> news = [.. _predictions.Select(f => new Replay(f.Key, f.Value.For, f.Value.Against))];
+        IReadOnlyList<Replay> predictions = [.. _predictions.Select(f => new Replay(f.Key, f.Value.For, f.Value.Against))];
         _predictions.Clear();
-        return news;
+        return predictions;
     }
 
     /// <summary>Returns how well each other author's outcomes agree with the local outcomes.</summary>
-    public IReadOnlyList<Replay> Replay() => OwnOutcomes.Count == 0 ? [] : OwnOutcomes.Replay(_model, _self, _outcomes.Rarity);
+    public IReadOnlyList<Replay> Replay() => LocalOutcomes.Count == 0 ? [] : LocalOutcomes.Replay(_model, _localPeerId, _outcomes.Rarity);
 
     /// <summary>Returns how well each other author's recently published outcomes agree with the local outcomes.</summary>
     public IReadOnlyList<Replay> ReplayRecent()
     {
         _recent.Update(_model);
-        return OwnOutcomes.Count == 0 ? [] : OwnOutcomes.Replay(_model, _self, _outcomes.Rarity, _recent.Before);
+        return LocalOutcomes.Count == 0 ? [] : LocalOutcomes.Replay(_model, _localPeerId, _outcomes.Rarity, _recent.GetBaseline);
     }
 
     /// <summary>Returns the other authors' outcomes in a form for comparing the authors with each other.</summary>
-    public IReadOnlyList<AuthorOpinions> Opinions()
+    public IReadOnlyList<AuthorOpinions> GetOpinions()
     {
-        var authors = _model.Others.Order(StringComparer.Ordinal).ToList();
-        return authors.ConvertAll(a => AuthorOpinions.Of(a, _model.Of(a).SelectMany(s => OpinionsOf(s.Key, s.Value)), authors.Count));
+        var authors = _model.OtherAuthors.Order(StringComparer.Ordinal).ToList();
+        return authors.ConvertAll(a => AuthorOpinions.Of(a, _model.GetSums(a).SelectMany(s => ToOpinions(s.Key, s.Value)), authors.Count));
     }
 
     public void Dispose() => Store.Dispose();
 
     // A per-process hash is safe here, because the key is compared only within this process.
-    private static IEnumerable<KeyValuePair<ulong, int>> OpinionsOf(string capability, OutcomeSums sums)
+    private static IEnumerable<KeyValuePair<ulong, int>> ToOpinions(string capability, OutcomeSums sums)
     {
         var high = (ulong)(uint)capability.GetHashCode(StringComparison.Ordinal) << 32;
         for (var i = 0; i < sums.Terms.Length; i++)
@@ -243,21 +243,21 @@ internal sealed class MatrixState : IDisposable
         }
     }
 
-    private static uint[] TermsOf(string query) => MatrixTerms.Of(CapabilityIndex.Spaced(query));
+    private static uint[] GetTerms(string query) => MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query));
 
     // Evaluated before the outcome is recorded and published, so an author that predicted it cannot have copied it.
-    private void RecordPredictions(OwnOutcome outcome)
+    private void RecordPredictions(LocalOutcome outcome)
     {
-        if (!OwnOutcomes.IsInformative(outcome))
+        if (!LocalOutcomes.IsInformative(outcome))
         {
             return;
         }
 
-        foreach (var author in _model.Others)
+        foreach (var author in _model.OtherAuthors)
         {
             if (
                 _model.Find(author, outcome.Capability) is { Outcomes: > 0 } sums
-                && OwnOutcomes.Predict(sums, outcome.Terms.AsSpan(), _outcomes.Rarity) is { } good
+                && LocalOutcomes.Predict(sums, outcome.Terms.AsSpan(), _outcomes.Rarity) is { } good
             )
             {
                 _predictions[author] = _predictions.GetValueOrDefault(author) + Tally.Of(good == outcome.Good);
@@ -269,16 +269,16 @@ internal sealed class MatrixState : IDisposable
 
     private void UpdateWeights()
     {
-        if (_trust is { Version: var version } && (version != _weighed || _model.Authors.Count != _weighedAuthors))
+        if (_trust is { Version: var version } && (version != _trustVersion || _model.Authors.Count != _weightedAuthorCount))
         {
-            (_weighed, _weighedAuthors) = (version, _model.Authors.Count);
-            _weightOf = ProvisionalTrust.Shared(_model.Authors, _trust.WeightOf, _trust.EarnedBy);
-            _outcomes.Weigh(WeightOf);
+            (_trustVersion, _weightedAuthorCount) = (version, _model.Authors.Count);
+            _weightOf = ProvisionalTrust.CreateWeightFunction(_model.Authors, _trust.WeightOf, _trust.EarnedBy);
+            _outcomes.UpdateWeights(WeightOf);
         }
     }
 
     // Must run before the outcome is recorded. Otherwise every mixture would be evaluated on data that already contains the outcome.
-    private void Validate(IReadOnlyList<(string Capability, bool Good)> outcomes, string query, IReadOnlyList<Scored> embedded)
+    private void EvaluateMixtures(IReadOnlyList<(string Capability, bool Good)> outcomes, string query, IReadOnlyList<Scored> embedded)
     {
         var known = outcomes.Where(o => Index.Contains(o.Capability)).ToList();
         if (known.Count == 0)
@@ -287,8 +287,8 @@ internal sealed class MatrixState : IDisposable
         }
 
         UpdateWeights();
-        var candidates = _ranker.Candidates(query, embedded);
-        Fusion = known.Aggregate(Fusion, (fusion, o) => fusion.With(MatrixRanker.Ranks(candidates, o.Capability, embedded.Count > 0), o.Good));
+        var candidates = _ranker.GetCandidates(query, embedded);
+        Fusion = known.Aggregate(Fusion, (fusion, o) => fusion.With(MatrixRanker.GetRanks(candidates, o.Capability, embedded.Count > 0), o.Good));
         for (var i = 0; i < Fusion.Credits.Length; i++)
         {
             Store.PutCounter($"credit-{i}", Fusion.Credits[i]);
@@ -297,14 +297,14 @@ internal sealed class MatrixState : IDisposable
         Store.PutCounter("trials", Fusion.Trials);
     }
 
-    private ulong Count(string capability, uint[] terms, bool good)
+    private ulong RecordOutcome(string capability, uint[] terms, bool good)
     {
-        var outcome = new OwnOutcome(capability, [.. terms], good);
+        var outcome = new LocalOutcome(capability, [.. terms], good);
         RecordPredictions(outcome);
-        var outcomes = _model.Record(MatrixModel.IsOwn(_self, capability) ? "" : _self, capability, terms, good);
+        var outcomes = _model.Record(MatrixModel.IsOfferedBy(_localPeerId, capability) ? "" : _localPeerId, capability, terms, good);
         if (outcomes > 0)
         {
-            OwnOutcomes = OwnOutcomes.With(outcome);
+            LocalOutcomes = LocalOutcomes.With(outcome);
             Store.PutOutcome(outcome);
         }
 
@@ -323,10 +323,10 @@ internal sealed class MatrixState : IDisposable
 
     private void RejectEnvelope(ulong? key)
     {
-        if (key is { } gone)
+        if (key is { } removed)
         {
-            Store.RemoveEnvelope(gone);
-            Rejected.Add(gone);
+            Store.RemoveEnvelope(removed);
+            Rejected.Add(removed);
         }
     }
 }

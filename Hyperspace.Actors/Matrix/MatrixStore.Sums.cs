@@ -36,7 +36,7 @@ internal sealed partial class MatrixStore
         );
         Write("DELETE FROM envelopes WHERE key NOT IN (SELECT key FROM proofs)");
         var proofs = new MatrixProofs();
-        var (opened, delta) = (0UL, (IReadOnlyList<(string Capability, OutcomeSums Sums)>)[]);
+        var (loadedKey, delta) = (0UL, (IReadOnlyList<(string Capability, OutcomeSums Sums)>)[]);
         using var reader = Read(
             """
             SELECT s.author, s.capability, s.sums, p.outcomes, p.key, length(e.bytes) FROM sums s
@@ -54,7 +54,7 @@ internal sealed partial class MatrixStore
             if (!reader.IsDBNull(4) && !reader.IsDBNull(5))
             {
                 var (outcomes, key) = ((ulong)reader.GetInt64(3), unchecked((ulong)reader.GetInt64(4)));
-                proven = outcomes == sums.Outcomes ? sums : Proven(author, key, capability);
+                proven = outcomes == sums.Outcomes ? sums : ReadProvenSums(author, key, capability);
                 if (proven.Outcomes > 0)
                 {
                     proofs.Put(author, capability, outcomes, (key, reader.GetInt32(5)), same: false, out _);
@@ -67,11 +67,11 @@ internal sealed partial class MatrixStore
         return proofs;
 
         // If votes are ahead of the last delta, the proven sums are available only from that delta's envelope.
-        OutcomeSums Proven(string author, ulong key, string capability)
+        OutcomeSums ReadProvenSums(string author, ulong key, string capability)
         {
-            if (opened != key)
+            if (loadedKey != key)
             {
-                (opened, delta) = (key, Envelope(key) is { } bytes ? MatrixGossip.ReadStoredDelta(author, bytes) ?? [] : []);
+                (loadedKey, delta) = (key, FindEnvelope(key) is { } bytes ? MatrixGossip.ReadStoredDelta(author, bytes) ?? [] : []);
             }
 
             return delta.Where(d => d.Capability == capability).Select(d => d.Sums).Aggregate(OutcomeSums.Empty, (a, b) => a.CompareTo(b) >= 0 ? a : b);
@@ -105,7 +105,7 @@ internal sealed partial class MatrixStore
     public void RemoveEnvelope(ulong key) => Write("DELETE FROM envelopes WHERE key = $key", ("$key", unchecked((long)key)));
 
     /// <summary>Returns an envelope's bytes, or null if the envelope is not stored.</summary>
-    public byte[]? Envelope(ulong key)
+    public byte[]? FindEnvelope(ulong key)
     {
         using var reader = Read("SELECT bytes FROM envelopes WHERE key = $key", ("$key", unchecked((long)key)));
         return reader.Read() ? (byte[])reader[0] : null;

@@ -24,7 +24,7 @@ internal sealed partial class MatrixStore : IDisposable
     public const int Version = 1;
 
     // Added after schema version 1. Older builds ignore this table.
-    private const string Additions = "CREATE TABLE IF NOT EXISTS runs (number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE)";
+    private const string SchemaAdditions = "CREATE TABLE IF NOT EXISTS runs (number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE)";
 
     // The full-text index is contentless and holds normalized words, because it is only searched and never displayed.
     private const string Schema = """
@@ -47,15 +47,15 @@ internal sealed partial class MatrixStore : IDisposable
     private readonly SqliteConnection _connection;
     private readonly Dictionary<string, SqliteCommand> _prepared = new(StringComparer.Ordinal);
     private SqliteTransaction? _transaction;
-    private RowWriter? _shared;
+    private RowWriter? _rowWriter;
 
     private MatrixStore(SqliteConnection connection) => _connection = connection;
 
     /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables except the full-text index are mirrored.</summary>
     public static SharedStore Shared { get; } =
-        new(FileName, OpenReplica, ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs"])
+        new(FileName, OpenMirror, ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs"])
         {
-            KeepIndexes = CapabilityIndex.KeepWords,
+            KeepIndexes = CapabilityIndex.RegisterFullTextTriggers,
         };
 
     /// <summary>Whether there are uncommitted changes.</summary>
@@ -65,10 +65,10 @@ internal sealed partial class MatrixStore : IDisposable
     /// Opens or creates the store in a data directory. A file that is corrupt or has another schema version is renamed and replaced with an empty store.
     /// </summary>
     /// <param name="directory">The data directory, or null for an in-memory store that is discarded with this object.</param>
-    /// <param name="replaced">The reason why the existing file was renamed, or null if it was not renamed.</param>
-    public static MatrixStore Open(string? directory, out string? replaced)
+    /// <param name="resetReason">The reason why the existing file was renamed, or null if it was not renamed.</param>
+    public static MatrixStore Open(string? directory, out string? resetReason)
     {
-        replaced = null;
+        resetReason = null;
         if (directory is null)
         {
             return Connect(SqliteFile.InMemory);
@@ -82,11 +82,11 @@ internal sealed partial class MatrixStore : IDisposable
         }
         catch (SqliteException e) when (SqliteFile.IsDamage(e))
         {
-            replaced = $"the file is corrupt ({e.Message})";
+            resetReason = $"the file is corrupt ({e.Message})";
         }
         catch (NotSupportedException e)
         {
-            replaced = e.Message;
+            resetReason = e.Message;
         }
 
         SqliteFile.Move(path, path + ".aside");
@@ -94,16 +94,16 @@ internal sealed partial class MatrixStore : IDisposable
     }
 
     /// <summary>Loads the rows from the peer's database and mirrors all later changes to it. Call this method before any other.</summary>
-    /// <param name="share">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
+    /// <param name="createRowWriter">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
-    public void Share(Func<RowWriter>? share)
+    public void AttachDatabase(Func<RowWriter>? createRowWriter)
     {
-        _shared = share?.Invoke();
-        _shared?.Capture(_connection);
+        _rowWriter = createRowWriter?.Invoke();
+        _rowWriter?.Capture(_connection);
     }
 
     /// <inheritdoc cref="RowWriter.SaveAsync"/>
-    public Task SaveAsync() => _shared?.SaveAsync() ?? Task.CompletedTask;
+    public Task SaveAsync() => _rowWriter?.SaveAsync() ?? Task.CompletedTask;
 
     /// <summary>Commits all changes made since the last commit.</summary>
     /// <exception cref="SqliteException">The commit failed, for example because the disk is full. No changes were written.</exception>
@@ -117,8 +117,8 @@ internal sealed partial class MatrixStore : IDisposable
         }
     }
 
-    /// <summary>Adds a local outcome. Only the latest <see cref="OwnOutcomes.Capacity"/> outcomes are retained.</summary>
-    public void PutOutcome(OwnOutcome outcome)
+    /// <summary>Adds a local outcome. Only the latest <see cref="LocalOutcomes.Capacity"/> outcomes are retained.</summary>
+    public void PutOutcome(LocalOutcome outcome)
     {
         Write(
             "INSERT INTO outcomes (capability, terms, good) VALUES ($capability, $terms, $good)",
@@ -126,7 +126,7 @@ internal sealed partial class MatrixStore : IDisposable
             ("$terms", MemoryMarshal.AsBytes(outcome.Terms.AsSpan()).ToArray()),
             ("$good", outcome.Good ? 1 : 0)
         );
-        Write("DELETE FROM outcomes WHERE number <= (SELECT max(number) FROM outcomes) - $most", ("$most", OwnOutcomes.Capacity));
+        Write("DELETE FROM outcomes WHERE number <= (SELECT max(number) FROM outcomes) - $most", ("$most", LocalOutcomes.Capacity));
     }
 
     /// <summary>Marks a local run as learned from. Returns false if the run was already marked.</summary>
@@ -142,16 +142,16 @@ internal sealed partial class MatrixStore : IDisposable
     }
 
     /// <summary>Loads the local outcomes.</summary>
-    public OwnOutcomes LoadOutcomes()
+    public LocalOutcomes LoadOutcomes()
     {
-        var own = new OwnOutcomes();
+        var outcomes = new LocalOutcomes();
         using var reader = Read("SELECT capability, terms, good FROM outcomes ORDER BY number");
         while (reader.Read())
         {
-            own = own.With(new OwnOutcome(reader.GetString(0), [.. MemoryMarshal.Cast<byte, uint>((byte[])reader[1])], reader.GetInt64(2) != 0));
+            outcomes = outcomes.With(new LocalOutcome(reader.GetString(0), [.. MemoryMarshal.Cast<byte, uint>((byte[])reader[1])], reader.GetInt64(2) != 0));
         }
 
-        return own;
+        return outcomes;
     }
 
     /// <summary>Writes a named counter.</summary>
@@ -174,11 +174,11 @@ internal sealed partial class MatrixStore : IDisposable
     public int Write(string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
     {
         _transaction ??= _connection.BeginTransaction();
-        return Prepared(sql, parameters).ExecuteNonQuery();
+        return GetPreparedCommand(sql, parameters).ExecuteNonQuery();
     }
 
     /// <summary>Executes a query, which also sees uncommitted changes. Close the reader before running the same statement again.</summary>
-    public SqliteDataReader Read(string sql, params ReadOnlySpan<(string Name, object Value)> parameters) => Prepared(sql, parameters).ExecuteReader();
+    public SqliteDataReader Read(string sql, params ReadOnlySpan<(string Name, object Value)> parameters) => GetPreparedCommand(sql, parameters).ExecuteReader();
 
     public void Dispose()
     {
@@ -188,11 +188,11 @@ internal sealed partial class MatrixStore : IDisposable
         }
 
         _transaction?.Dispose();
-        _shared?.Dispose();
+        _rowWriter?.Dispose();
         _connection.Dispose();
     }
 
-    private SqliteCommand Prepared(string sql, ReadOnlySpan<(string Name, object Value)> parameters)
+    private SqliteCommand GetPreparedCommand(string sql, ReadOnlySpan<(string Name, object Value)> parameters)
     {
         if (!_prepared.TryGetValue(sql, out var command))
         {
@@ -212,7 +212,7 @@ internal sealed partial class MatrixStore : IDisposable
     }
 
     /// <summary>Opens the file without renaming it on failure. The code that manages store mirrors renames the file and reports it.</summary>
-    private static SqliteConnection OpenReplica(string path)
+    private static SqliteConnection OpenMirror(string path)
     {
         try
         {
@@ -229,8 +229,8 @@ internal sealed partial class MatrixStore : IDisposable
         var connection = SqliteFile.Open(path);
         try
         {
-            using var shape = connection.Command("PRAGMA user_version");
-            var version = (long)shape.ExecuteScalar()!;
+            using var versionCommand = connection.Command("PRAGMA user_version");
+            var version = (long)versionCommand.ExecuteScalar()!;
             if (version == 0)
             {
                 connection.Execute($"BEGIN; {Schema} PRAGMA user_version = {Version}; COMMIT");
@@ -240,7 +240,7 @@ internal sealed partial class MatrixStore : IDisposable
                 throw new NotSupportedException($"the file has schema version {version} instead of {Version}");
             }
 
-            connection.Execute(Additions);
+            connection.Execute(SchemaAdditions);
 
             return new MatrixStore(connection);
         }

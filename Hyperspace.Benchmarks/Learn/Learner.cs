@@ -19,10 +19,10 @@ internal sealed class Learner
     private readonly Random _random;
     private readonly Queue<Dictionary<(string Author, string Tool), OutcomeSums>> _snapshots = new();
     private ReputationState _reputation;
-    private OwnOutcomes _localOutcomes = new();
+    private LocalOutcomes _localOutcomes = new();
     private readonly Dictionary<string, Tally> _predicted = new(StringComparer.Ordinal);
     private Func<string, double> _getWeight = _ => 1;
-    private Fusion _fusion = Fusion.Untried;
+    private Fusion _fusion = Fusion.Initial;
 
     /// <param name="name">The learner's peer ID.</param>
     /// <param name="descriptions">The index of tool descriptions.</param>
@@ -51,14 +51,14 @@ internal sealed class Learner
     public double GetWeight(string author) => _getWeight(author);
 
     /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
-    public string? GetTopRanked(string query) => MatrixRanker.Order(GetCandidates(query), _fusion.Best(withEmbedder: false)) is [var first, ..] ? first.Capability : null;
+    public string? GetTopRanked(string query) => MatrixRanker.Order(GetCandidates(query), _fusion.GetBestMixture(withEmbedder: false)) is [var first, ..] ? first.Capability : null;
 
     /// <summary>Scores the predictions for a local outcome, and then learns that outcome.</summary>
     public void Learn(BanditRun run)
     {
         var terms = _descriptions.Search(run.Query.Text).Terms;
-        _fusion = _fusion.With(MatrixRanker.Ranks(GetCandidates(run.Query.Text), run.Tool, withEmbedder: false), run.Ok);
-        var outcome = new OwnOutcome(run.Tool, [.. terms], run.Ok);
+        _fusion = _fusion.With(MatrixRanker.GetRanks(GetCandidates(run.Query.Text), run.Tool, withEmbedder: false), run.Ok);
+        var outcome = new LocalOutcome(run.Tool, [.. terms], run.Ok);
         Predict(outcome);
         _localOutcomes = _localOutcomes.With(outcome);
         Publish(run);
@@ -70,7 +70,7 @@ internal sealed class Learner
     /// <summary>Merges the outcomes that another learner has published.</summary>
     public void MergeFrom(Learner other)
     {
-        foreach (var (tool, sums) in other.Model.Of(other.Name))
+        foreach (var (tool, sums) in other.Model.GetSums(other.Name))
         {
             if (!ReferenceEquals(sums, Model.Find(other.Name, tool)))
             {
@@ -113,18 +113,18 @@ internal sealed class Learner
         );
         _snapshots.Enqueue(GetRemoteSums());
         Trust = TrustTable.Of(_reputation, now);
-        _getWeight = ProvisionalTrust.Shared(Model.Authors, Trust.WeightOf, Trust.EarnedBy);
-        _ranker.Weigh(GetWeight);
+        _getWeight = ProvisionalTrust.CreateWeightFunction(Model.Authors, Trust.WeightOf, Trust.EarnedBy);
+        _ranker.UpdateWeights(GetWeight);
     }
 
     /// <summary>Evaluates the learner's ranking on the given queries.</summary>
     public Evaluation Evaluate(ImmutableArray<LabelledQuery> queries) => Evaluation.Create(queries, [.. queries.Select(q => GetTopRanked(q.Text))]);
 
-    private void Predict(OwnOutcome outcome)
+    private void Predict(LocalOutcome outcome)
     {
         foreach (var author in Model.Authors.Where(a => a != Name && _localOutcomes.IsInformative(outcome)))
         {
-            if (OwnOutcomes.Predict(Model.Find(author, outcome.Capability), outcome.Terms.AsSpan(), _ranker.Rarity) is { } good)
+            if (LocalOutcomes.Predict(Model.Find(author, outcome.Capability), outcome.Terms.AsSpan(), _ranker.Rarity) is { } good)
             {
                 _predicted[author] = _predicted.GetValueOrDefault(author) + Tally.Of(good == outcome.Good);
             }
@@ -143,7 +143,7 @@ internal sealed class Learner
     private List<KeyValuePair<ulong, int>> GetOpinions(string author)
     {
         var opinions = new List<KeyValuePair<ulong, int>>();
-        foreach (var (tool, sums) in Model.Of(author))
+        foreach (var (tool, sums) in Model.GetSums(author))
         {
             var key = (ulong)MatrixTerms.Hash(tool) << 32;
             for (var i = 0; i < sums.Terms.Length; i++)
@@ -158,7 +158,7 @@ internal sealed class Learner
     private Dictionary<(string Author, string Tool), OutcomeSums> GetRemoteSums() =>
         Model
             .Authors.Where(a => a != Name)
-            .SelectMany(a => Model.Of(a).Select(s => (Key: (a, s.Key), s.Value)))
+            .SelectMany(a => Model.GetSums(a).Select(s => (Key: (a, s.Key), s.Value)))
             .ToDictionary(static s => s.Key, static s => s.Value);
 
     private MatrixModel GetChangesSince(Dictionary<(string Author, string Tool), OutcomeSums> earlier)

@@ -27,7 +27,7 @@ internal sealed class ToolDescriptionIndex : IDisposable
     {
         if (!_queries.TryGetValue(query, out var found))
         {
-            _queries.Add(query, found = new DescriptionMatches(_index.Lexical(query), _index.Similar(query), MatrixTerms.Of(CapabilityIndex.Spaced(query))));
+            _queries.Add(query, found = new DescriptionMatches(_index.SearchLexical(query), _index.SearchNGrams(query), MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query))));
         }
 
         return found;

@@ -24,7 +24,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
         ("character n-grams", (scores, _) => scores.Similar),
         ("learned", (scores, _) => scores.Learned),
         ("equal-weight RRF of the three", (_, _) => 0),
-        ("fusion", (scores, mixture) => scores.Mixed(mixture)),
+        ("fusion", (scores, mixture) => scores.Combine(mixture)),
     ];
 
     /// <summary>Returns the figures after each vote count. The counts must be in ascending order.</summary>
@@ -38,7 +38,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
 
         var model = new MatrixModel();
         var ranker = new MatrixRanker(index, new OutcomeRanker(model, Self, _ => 1));
-        var fusion = Fusion.Untried;
+        var fusion = Fusion.Initial;
         var figures = new List<Figure>();
         var voted = 0;
         foreach (var count in votes)
@@ -46,11 +46,11 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
             for (; voted < count; voted++)
             {
                 var (text, tool) = _split.Train[voted];
-                fusion = fusion.With(MatrixRanker.Ranks(ranker.Candidates(text, []), $"{Provider}/{tool}", withEmbedder: false), good: true);
-                model.Record(Self, $"{Provider}/{tool}", MatrixTerms.Of(text), good: true);
+                fusion = fusion.With(MatrixRanker.GetRanks(ranker.GetCandidates(text, []), $"{Provider}/{tool}", withEmbedder: false), good: true);
+                model.Record(Self, $"{Provider}/{tool}", MatrixTerms.FromText(text), good: true);
             }
 
-            figures.AddRange(Evaluate(ranker, fusion.Best(withEmbedder: false), count));
+            figures.AddRange(Evaluate(ranker, fusion.GetBestMixture(withEmbedder: false), count));
         }
 
         return [.. figures, .. new MinScoreEvaluation(data, _split, Provider).MeasureSmallCatalog(seed)];
@@ -63,7 +63,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
         var (gains, hits) = (new double[RankerScores.Length], new double[RankerScores.Length]);
         foreach (var (text, tool) in _split.HeldOut)
         {
-            var candidates = ranker.Candidates(text, []);
+            var candidates = ranker.GetCandidates(text, []);
             for (var i = 0; i < RankerScores.Length; i++)
             {
                 var rank = RankerScores[i].Name.Contains("RRF", StringComparison.Ordinal)

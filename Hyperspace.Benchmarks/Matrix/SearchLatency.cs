@@ -48,9 +48,9 @@ internal static class SearchLatency
             var queries = data.Split(seed).Train;
             for (var i = 0; i < Outcomes; i++)
             {
-                var hits = i % 4 == 0 ? state.Index.Lexical(queries[i].Text) : [];
+                var hits = i % 4 == 0 ? state.Index.SearchLexical(queries[i].Text) : [];
                 var capability = hits.Count > 0 ? hits[random.Next(hits.Count)].Capability : $"peer0/{tools[0].Key}-0";
-                state.Model.Record($"author{i % Authors}", capability, MatrixTerms.Of(queries[i].Text), random.Next(2) == 0);
+                state.Model.Record($"author{i % Authors}", capability, MatrixTerms.FromText(queries[i].Text), random.Next(2) == 0);
             }
 
             store.Commit();

@@ -52,7 +52,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         var second = _directories.Next();
         var replicas = PeerFormats.CreateStoreMirrors(second, Assert.Fail);
         using var store = MatrixStore.Open(options.DataDirectory, out _);
-        store.Share(MatrixStore.Shared.WriterFor(options, Akka.Event.NoLogger.Instance));
+        store.AttachDatabase(MatrixStore.Shared.WriterFor(options, Akka.Event.NoLogger.Instance));
         var index = new CapabilityIndex(store);
         await AfterAsync(
             () => Put("a", "helmDeploy", "Deploys charts."),
@@ -71,8 +71,8 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             replicas.CatchUp(options.Database, default);
             using var copy = MatrixStore.Open(second, out _);
             var there = new CapabilityIndex(copy);
-            Assert.NotEmpty(there.Lexical("charts"));
-            Assert.All(["charts", "helm deploy", "rollback", "ops", "adds", "file"], query => Assert.Equal(index.Lexical(query), there.Lexical(query)));
+            Assert.NotEmpty(there.SearchLexical("charts"));
+            Assert.All(["charts", "helm deploy", "rollback", "ops", "adds", "file"], query => Assert.Equal(index.SearchLexical(query), there.SearchLexical(query)));
         }
     }
 

@@ -185,7 +185,7 @@ internal sealed class LearningStorm(string provider)
         public IReadOnlyList<string> Exemplars { get; init; } = [];
 
         /// <summary>The term that a vote or a run adds to the matrix.</summary>
-        public uint Term => MatrixTerms.Of(Word).Single();
+        public uint Term => MatrixTerms.FromText(Word).Single();
 
         public string? Id { get; set; }
 

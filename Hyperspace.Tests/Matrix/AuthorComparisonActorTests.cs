@@ -21,7 +21,7 @@ public class AuthorComparisonActorTests : PatientTestKit
         var services = new MatrixServices(null!, null!, null!, TimeProvider.System, null!, null!, new Random(1), null, null);
         var actor = Sys.ActorOf(Props.Create(() => new AuthorComparisonActor(matrix, registry, services)));
 
-        Assert.True(matrix.ExpectMsg<AuthorComparisonActor.GetAgreement>().WithOpinions);
+        Assert.True(matrix.ExpectMsg<AuthorComparisonActor.GetAgreement>().IncludeOpinions);
         var opinions = Enumerable
             .Range(0, 3)
             .Select(i => AuthorOpinions.Of($"author{i}", Enumerable.Range(0, 40).Select(key => KeyValuePair.Create((ulong)key, 1)), 3));

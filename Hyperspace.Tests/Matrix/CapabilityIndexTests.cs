@@ -14,11 +14,11 @@ public sealed class CapabilityIndexTests : IDisposable
     {
         using var store = MatrixStore.Open(null, out _);
         var index = Filled(store);
-        Assert.Equal("p/airQualityForecast", index.Lexical("what is the quality of the air")[0].Capability);
-        Assert.Equal("p/cook", index.Lexical("recipes for soups")[0].Capability);
-        Assert.Equal("p/skill/negotiate", index.Lexical("bargaining")[0].Capability);
-        Assert.Empty(index.Lexical("xylophone"));
-        Assert.Empty(index.Lexical("\" OR * NEAR( the"));
+        Assert.Equal("p/airQualityForecast", index.SearchLexical("what is the quality of the air")[0].Capability);
+        Assert.Equal("p/cook", index.SearchLexical("recipes for soups")[0].Capability);
+        Assert.Equal("p/skill/negotiate", index.SearchLexical("bargaining")[0].Capability);
+        Assert.Empty(index.SearchLexical("xylophone"));
+        Assert.Empty(index.SearchLexical("\" OR * NEAR( the"));
     }
 
     [Fact]
@@ -36,18 +36,18 @@ public sealed class CapabilityIndexTests : IDisposable
             );
         }
 
-        var kind = index.Lexical("kindly translate");
+        var kind = index.SearchLexical("kindly translate");
         Assert.Equal(["p/1", "p/2201", "p/4401"], kind.Take(3).Select(h => h.Capability).Order(StringComparer.Ordinal));
         Assert.Equal(CapabilityIndex.MaxHits, kind.Count);
         Assert.All(kind.Skip(3), hit => Assert.Contains("translate", index.Find(hit.Capability)!.Description, StringComparison.Ordinal));
 
-        var quick = index.Lexical("a quick translation, translate!");
+        var quick = index.SearchLexical("a quick translation, translate!");
         Assert.Equal("p/4", quick[0].Capability);
         Assert.All(quick, hit => Assert.Contains("quick", index.Find(hit.Capability)!.Description, StringComparison.Ordinal));
 
         // // A word that most descriptions contain adds hits only if no other word matches.
-        Assert.DoesNotContain(index.Lexical("kindly cook translate").Skip(3), hit => index.Find(hit.Capability)!.Description == "cook");
-        Assert.Equal(CapabilityIndex.MaxHits, index.Lexical("cook").Count);
+        Assert.DoesNotContain(index.SearchLexical("kindly cook translate").Skip(3), hit => index.Find(hit.Capability)!.Description == "cook");
+        Assert.Equal(CapabilityIndex.MaxHits, index.SearchLexical("cook").Count);
     }
 
     [Fact]
@@ -55,18 +55,18 @@ public sealed class CapabilityIndexTests : IDisposable
     {
         using var store = MatrixStore.Open(null, out _);
         var index = Filled(store);
-        Assert.Empty(index.Lexical("negotation"));
-        Assert.Equal("p/skill/negotiate", index.Similar("negotation")[0].Capability);
-        Assert.Empty(index.Similar(""));
+        Assert.Empty(index.SearchLexical("negotation"));
+        Assert.Equal("p/skill/negotiate", index.SearchNGrams("negotation")[0].Capability);
+        Assert.Empty(index.SearchNGrams(""));
     }
 
     [Fact]
     public void Character_vectors_have_unit_length_and_reflect_text_similarity()
     {
-        var vector = CharVectors.Of("forecasts the weather");
+        var vector = CharVectors.FromText("forecasts the weather");
         Assert.InRange(CharVectors.Cosine(vector, vector), 0.95, 1.05);
-        Assert.InRange(CharVectors.Cosine(vector, CharVectors.Of("weather forecasting for cities")), 0.5, 1);
-        Assert.InRange(CharVectors.Cosine(vector, CharVectors.Of("quantum chromodynamics lecture")), -0.2, 0.2);
+        Assert.InRange(CharVectors.Cosine(vector, CharVectors.FromText("weather forecasting for cities")), 0.5, 1);
+        Assert.InRange(CharVectors.Cosine(vector, CharVectors.FromText("quantum chromodynamics lecture")), -0.2, 0.2);
     }
 
     [Fact]
@@ -86,12 +86,12 @@ public sealed class CapabilityIndexTests : IDisposable
         var loaded = new CapabilityIndex(again);
         Assert.Null(replaced);
         Assert.Equal(2, loaded.Count);
-        Assert.Equal("p/cook", loaded.Lexical("bread")[0].Capability);
-        Assert.Equal("p/cook", loaded.Similar("breads")[0].Capability);
+        Assert.Equal("p/cook", loaded.SearchLexical("bread")[0].Capability);
+        Assert.Equal("p/cook", loaded.SearchNGrams("breads")[0].Capability);
         Assert.Equal(["kitchen"], loaded.Find("p/cook")!.Tags);
-        Assert.Empty(loaded.Lexical("soup"));
-        Assert.Empty(loaded.Lexical("quality"));
-        Assert.Empty(loaded.Lexical("expires"));
+        Assert.Empty(loaded.SearchLexical("soup"));
+        Assert.Empty(loaded.SearchLexical("quality"));
+        Assert.Empty(loaded.SearchLexical("expires"));
         loaded.Put(Of("p/new", "new", "Takes a free place."), 100);
         Assert.Equal(3, loaded.Count);
     }
@@ -132,12 +132,12 @@ public sealed class CapabilityIndexTests : IDisposable
         Assert.False(Put("mallory/z"));
         Assert.Equal([true, true, false, false], Ids("bob", 4).Select(Put));
         Assert.Equal(8, index.Count);
-        Assert.Equal((3, 3, 2), (index.OfPeer("mallory").Count, index.OfPeer("trudy").Count, index.OfPeer("bob").Count));
+        Assert.Equal((3, 3, 2), (index.GetIdsByPeer("mallory").Count, index.GetIdsByPeer("trudy").Count, index.GetIdsByPeer("bob").Count));
 
         // // Evicted capabilities are offered again with each record, but are not readmitted.
         Assert.Equal([true, true, true, false], Ids("mallory", 4).Select(Put));
         Assert.All(Ids("me", 6), id => Assert.True(Put(id)));
-        Assert.Equal(Ids("me", 6), index.OfPeer("me"));
+        Assert.Equal(Ids("me", 6), index.GetIdsByPeer("me"));
         Assert.Equal(8, index.Count);
         index.Remove("me/0");
         Assert.True(Put("bob/9"));
@@ -167,28 +167,28 @@ public sealed class CapabilityIndexTests : IDisposable
         var scores = MatrixRanker.Join([new("a", 4), new("b", 2)], [new("b", 0.5), new("c", 0.25)], [], [new("c", 0.3), new("a", -0.06)]);
         Assert.Equal(["c", "b"], MatrixRanker.Order(scores, new Mixture(16, 0)).Select(l => l.Capability));
         Assert.Equal(["a", "b", "c"], MatrixRanker.Order(scores, new Mixture(0, 0)).Select(l => l.Capability));
-        Assert.Equal([1, 3, 0, 0, 0, 0], MatrixRanker.Ranks(scores, "a", withEmbedder: false));
+        Assert.Equal([1, 3, 0, 0, 0, 0], MatrixRanker.GetRanks(scores, "a", withEmbedder: false));
     }
 
     [Fact]
     public void Fusion_selects_the_best_performing_mixture_and_discounts_old_evidence()
     {
-        Assert.Equal(32, Fusion.Untried.Best(withEmbedder: false).Learned);
-        var fusion = Fusion.Untried;
+        Assert.Equal(32, Fusion.Initial.GetBestMixture(withEmbedder: false).Learned);
+        var fusion = Fusion.Initial;
         for (var i = 0; i < 40; i++)
         {
             fusion = fusion.With([9, 7, 5, 3, 2, 1], good: true);
         }
 
-        Assert.Equal(128, fusion.Best(withEmbedder: false).Learned);
+        Assert.Equal(128, fusion.GetBestMixture(withEmbedder: false).Learned);
         for (var i = 0; i < 600; i++)
         {
             fusion = fusion.With([1, 2, 2, 2, 3, 4], good: true);
         }
 
-        Assert.Equal(0, fusion.Best(withEmbedder: false).Learned);
-        Assert.Equal(fusion.Credits.AsEnumerable(), Fusion.Of(fusion.Credits, fusion.Trials).Credits);
-        Assert.Equal(Fusion.Untried, Fusion.Of([1, 2], 0));
+        Assert.Equal(0, fusion.GetBestMixture(withEmbedder: false).Learned);
+        Assert.Equal(fusion.Credits.AsEnumerable(), Fusion.Restore(fusion.Credits, fusion.Trials).Credits);
+        Assert.Equal(Fusion.Initial, Fusion.Restore([1, 2], 0));
     }
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);

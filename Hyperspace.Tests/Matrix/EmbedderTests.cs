@@ -60,25 +60,25 @@ public class EmbedderTests
     {
         var turns = new EmbeddingQueue();
         List<string> missing = [.. Enumerable.Range(0, ModelEmbedder.MaxTexts + 1).Select(i => $"{i}")];
-        Assert.Equal(missing.Take(ModelEmbedder.MaxTexts), turns.Next(missing));
-        turns.Completed([], missing[..ModelEmbedder.MaxTexts]);
-        Assert.Equal(TimeSpan.FromSeconds(1), turns.Pause);
-        Assert.Equal([missing[^1]], turns.Next(missing));
-        turns.Completed([missing[^1]], []);
+        Assert.Equal(missing.Take(ModelEmbedder.MaxTexts), turns.NextBatch(missing));
+        turns.RecordResult([], missing[..ModelEmbedder.MaxTexts]);
+        Assert.Equal(TimeSpan.FromSeconds(1), turns.Backoff);
+        Assert.Equal([missing[^1]], turns.NextBatch(missing));
+        turns.RecordResult([missing[^1]], []);
         missing.RemoveAt(missing.Count - 1);
-        Assert.Equal(TimeSpan.Zero, turns.Pause);
+        Assert.Equal(TimeSpan.Zero, turns.Backoff);
         for (var round = 0; round < 2; round++)
         {
             foreach (var one in missing)
             {
-                Assert.Equal([one], turns.Next(missing));
-                turns.Completed([], [one]);
+                Assert.Equal([one], turns.NextBatch(missing));
+                turns.RecordResult([], [one]);
             }
         }
 
-        Assert.Equal(TimeSpan.FromSeconds(30), turns.Pause);
-        turns.Forget("7");
-        Assert.Equal(["7"], turns.Next(missing));
+        Assert.Equal(TimeSpan.FromSeconds(30), turns.Backoff);
+        turns.Remove("7");
+        Assert.Equal(["7"], turns.NextBatch(missing));
     }
 
     [Fact]

@@ -90,7 +90,7 @@ public class MatrixActorTests
         Assert.Equal("send the weather to [redacted:email]", vote.Query);
 
         // // A query that exceeds the limit after redaction is rejected instead of truncated.
-        var many = string.Concat(Enumerable.Repeat("a@b.co ", MatrixGossip.MaxQuery / 7));
+        var many = string.Concat(Enumerable.Repeat("a@b.co ", MatrixGossip.MaxQueryLength / 7));
         Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(new MatrixCommands.Feedback(Sky.Id, many, 1))).Code);
     }
 

@@ -46,15 +46,15 @@ public sealed class MatrixEvictionTests
             var room = new MatrixEviction(model, new MatrixProofs(), trust);
             foreach (var (author, outcomes) in come)
             {
-                if (room.Admits(author, outcomes))
+                if (room.TryAdmit(author, outcomes))
                 {
                     var sums = Enumerable.Range(0, (int)outcomes).Aggregate(OutcomeSums.Empty, (s, _) => s.With([7], good: true));
                     model.Merge(author, "dora/weather", sums);
                 }
             }
 
-            Assert.Equal(1UL, model.OutcomesOf(Self));
-            return [.. model.Others.Order(StringComparer.Ordinal)];
+            Assert.Equal(1UL, model.GetOutcomeCount(Self));
+            return [.. model.OtherAuthors.Order(StringComparer.Ordinal)];
         }
     }
 
@@ -71,8 +71,8 @@ public sealed class MatrixEvictionTests
             Vote = 1,
         };
         Assert.Equal(VoteResult.Refused, state.ApplyVote("mallory", vote, mayValidate: () => false));
-        Assert.Equal(VoteResult.Early, state.ApplyVote("zoe", new(vote) { Ordinal = 2 }, mayValidate: () => false));
-        Assert.Equal(0UL, state.Model.OutcomesOf("zoe"));
+        Assert.Equal(VoteResult.OutOfOrder, state.ApplyVote("zoe", new(vote) { Ordinal = 2 }, mayValidate: () => false));
+        Assert.Equal(0UL, state.Model.GetOutcomeCount("zoe"));
         Assert.Equal(VoteResult.Applied, state.ApplyVote("zoe", vote, mayValidate: () => false));
         Assert.Equal(MatrixModel.MaxAuthors, state.Model.Authors.Count);
     }
@@ -113,9 +113,9 @@ public sealed class MatrixEvictionTests
             Assert.InRange(state.Model.Size, 1, Most);
         }
 
-        Assert.Equal(1UL, state.Model.OutcomesOf("honest"));
-        Assert.All(new[] { "mallory1", "mallory2" }, a => Assert.InRange(state.Model.SizeOf(a), Most / 4, Most));
-        Assert.Contains("dora/00", state.Model.Of("mallory1").Keys);
+        Assert.Equal(1UL, state.Model.GetOutcomeCount("honest"));
+        Assert.All(new[] { "mallory1", "mallory2" }, a => Assert.InRange(state.Model.GetSize(a), Most / 4, Most));
+        Assert.Contains("dora/00", state.Model.GetSums("mallory1").Keys);
     }
 
     [Fact]
@@ -129,7 +129,7 @@ public sealed class MatrixEvictionTests
                 proofs.Remove(change.Author, change.Capability);
             }
         };
-        var room = new MatrixEviction(model, proofs, trust: null, most: 10_000);
+        var room = new MatrixEviction(model, proofs, trust: null, maxSize: 10_000);
         for (var i = 0; i < 100; i++)
         {
             model.Merge("mallory", $"dora/{i:D2}", One);
@@ -138,10 +138,10 @@ public sealed class MatrixEvictionTests
             Assert.InRange(room.Size, 1, 10_000);
         }
 
-        Assert.Equal(proofs.KeysOf("mallory").Count, model.Of("mallory").Count);
+        Assert.Equal(proofs.GetKeys("mallory").Count, model.GetSums("mallory").Count);
         Assert.InRange(proofs.Bytes, 4 * 64 * 1024, 10_000 * MatrixEviction.EnvelopeUnit);
-        model.Forget("mallory");
-        Assert.Equal((0L, 0L, 0UL), (proofs.Bytes, model.Size, proofs.DigestOf("mallory")));
+        model.RemoveAuthor("mallory");
+        Assert.Equal((0L, 0L, 0UL), (proofs.Bytes, model.Size, proofs.GetDigest("mallory")));
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public sealed class MatrixEvictionTests
         model.Merge("mallory", "dora/weather", One);
         model.Merge("mallory", "dora/search", One);
         Assert.Equal(2, leg.Rank([7]).Count);
-        model.Forget("mallory");
+        model.RemoveAuthor("mallory");
         weight = 0;
         model.Merge("mallory", "dora/weather", One);
         Assert.Empty(leg.Rank([7]));
@@ -177,7 +177,7 @@ public sealed class MatrixEvictionTests
         var many = Enumerable.Range(1, 100_000).Select(k => (ulong)k).ToList();
         List<IReadOnlyCollection<ulong>> authors = [many, [200_001, 200_002], many.ConvertAll(k => k + 300_000), [200_003]];
         var random = new Random(1);
-        var (first, second) = (KeyShares.Of(authors, 1003, random).ToList(), KeyShares.Of(authors, 1003, random).ToList());
+        var (first, second) = (SyncKeyAllocator.Allocate(authors, 1003, random).ToList(), SyncKeyAllocator.Allocate(authors, 1003, random).ToList());
         Assert.All(new[] { first, second }, keys =>
         {
             Assert.Equal(1003, keys.Distinct().Count());
@@ -185,15 +185,15 @@ public sealed class MatrixEvictionTests
             Assert.Equal(500, keys.Count(k => k <= 100_000));
         });
         Assert.NotEqual(first, second);
-        Assert.Equal(3, KeyShares.Of([authors[1], authors[3]], 1003, random).Count());
-        Assert.Empty(KeyShares.Of([], 1003, random));
+        Assert.Equal(3, SyncKeyAllocator.Allocate([authors[1], authors[3]], 1003, random).Count());
+        Assert.Empty(SyncKeyAllocator.Allocate([], 1003, random));
     }
 
     [Fact]
     public void Recent_sums_of_a_sleeper_are_retained_when_other_authors_exceed_the_capacity()
     {
         var model = new MatrixModel(Self);
-        var recent = new RecentSums(most: 2000);
+        var recent = new RecentSums(maxSize: 2000);
         Grow("sleeper", 4);
         Grow("heavy", 400);
         for (var i = 0; i < 3; i++)
@@ -205,10 +205,10 @@ public sealed class MatrixEvictionTests
             Assert.InRange(recent.Size, 0, 2000);
         }
 
-        Assert.True(recent.Before("sleeper", "dora/weather").Outcomes > 0);
-        Assert.Equal(0UL, recent.Before("heavy", "dora/weather").Outcomes);
-        model.Forget("sleeper");
-        model.Forget("heavy");
+        Assert.True(recent.GetBaseline("sleeper", "dora/weather").Outcomes > 0);
+        Assert.Equal(0UL, recent.GetBaseline("heavy", "dora/weather").Outcomes);
+        model.RemoveAuthor("sleeper");
+        model.RemoveAuthor("heavy");
         recent.Update(model);
         Assert.Equal(0, recent.Size);
 

@@ -26,7 +26,7 @@ public sealed class MatrixGossipTests
         );
         Assert.Equal(
             Validation.Accept,
-            Judge(Topics.MatrixFeedback, Votes(Vote(v => (v.Query, v.Ordinal) = (new string('q', MatrixGossip.MaxQuery), OutcomeSums.MaxOutcomes))))
+            Judge(Topics.MatrixFeedback, Votes(Vote(v => (v.Query, v.Ordinal) = (new string('q', MatrixGossip.MaxQueryLength), OutcomeSums.MaxOutcomes))))
         );
         Assert.Equal(Validation.Accept, Judge(Topics.MatrixModel, Delta(Sums(), Sums(s => s.Capability = $"{Other}/skill/deploy"))));
         Assert.Equal(Validation.Accept, Judge(Topics.MatrixModel, Delta(Sums(s => Fill(s, OutcomeSums.MaxTerms)))));

@@ -23,7 +23,7 @@ public class MatrixModelTests
         var said = new List<Statement>();
         foreach (var (a, c, q, good) in outcomes)
         {
-            var (author, capability, terms) = (Authors[a], Capabilities[c], MatrixTerms.Of(Queries[q]));
+            var (author, capability, terms) = (Authors[a], Capabilities[c], MatrixTerms.FromText(Queries[q]));
             var ordinal = model.Record(author, capability, terms, good);
             said.Add(new Statement(author, capability, ordinal, terms, good, model.Find(author, capability)));
         }
@@ -61,12 +61,12 @@ public class MatrixModelTests
     public void Vote_is_applied_once_and_in_ordinal_order()
     {
         var model = new MatrixModel();
-        var terms = MatrixTerms.Of(Queries[0]);
-        Assert.Equal(VoteResult.Early, model.Apply("alice", "dora/search", 2, terms, good: true));
+        var terms = MatrixTerms.FromText(Queries[0]);
+        Assert.Equal(VoteResult.OutOfOrder, model.Apply("alice", "dora/search", 2, terms, good: true));
         Assert.Equal(VoteResult.Applied, model.Apply("alice", "dora/search", 1, terms, good: true));
-        Assert.Equal(VoteResult.Known, model.Apply("alice", "dora/search", 1, terms, good: true));
+        Assert.Equal(VoteResult.Duplicate, model.Apply("alice", "dora/search", 1, terms, good: true));
         Assert.Equal(VoteResult.Applied, model.Apply("alice", "dora/search", 2, terms, good: false));
-        Assert.Equal(2UL, model.OutcomesOf("alice"));
+        Assert.Equal(2UL, model.GetOutcomeCount("alice"));
         Assert.Equal(1UL, model.Find("alice", "dora/search").Good);
     }
 
@@ -90,7 +90,7 @@ public class MatrixModelTests
         var (one, other) = (new MatrixModel(), new MatrixModel());
         ids.ForEach(id => one.Merge("alice", id, sums));
         ids.AsEnumerable().Reverse().ToList().ForEach(id => other.Merge("alice", id, sums));
-        Assert.Equal(MatrixModel.MaxCapabilities, one.Of("alice").Count);
+        Assert.Equal(MatrixModel.MaxCapabilities, one.GetSums("alice").Count);
         Assert.Equal(one.ToCanonicalBytes(), other.ToCanonicalBytes());
     }
 
@@ -128,11 +128,11 @@ public class MatrixModelTests
     {
         var model = new MatrixModel();
         var leg = new OutcomeRanker(model, "me", _ => 1);
-        model.Record("alice", "dora/search", MatrixTerms.Of(Queries[0]), good: true);
-        model.Forget("alice");
+        model.Record("alice", "dora/search", MatrixTerms.FromText(Queries[0]), good: true);
+        model.RemoveAuthor("alice");
         Assert.Empty(model.ToCanonicalBytes());
         Assert.Equal(0, model.Size);
-        Assert.Empty(leg.Rank(MatrixTerms.Of(Queries[0])));
+        Assert.Empty(leg.Rank(MatrixTerms.FromText(Queries[0])));
     }
 
     private static MatrixModel Replay(List<Statement> said, int seed)
@@ -160,7 +160,7 @@ public class MatrixModelTests
     }
 
     private static IReadOnlyList<Scored> Ranked(MatrixModel model) =>
-        new OutcomeRanker(model, "me", a => a == "bob" ? 0.5 : 1).Rank(MatrixTerms.Of("papers on rain"));
+        new OutcomeRanker(model, "me", a => a == "bob" ? 0.5 : 1).Rank(MatrixTerms.FromText("papers on rain"));
 
     private static MatrixSums Changed(MatrixSums wire, Action<MatrixSums> change)
     {

@@ -120,13 +120,13 @@ public sealed class MatrixStateTests
 
         deltas.ForEach(d => Take(ascending, d));
         Enumerable.Reverse(deltas).ToList().ForEach(d => Take(descending, d));
-        Assert.Equal(MatrixModel.MaxCapabilities, descending.Model.Of(AuthorOf(0)).Count);
-        Assert.Equal(MatrixModel.MaxCapabilities / 64, descending.Proofs.KeysOf(AuthorOf(0)).Count);
+        Assert.Equal(MatrixModel.MaxCapabilities, descending.Model.GetSums(AuthorOf(0)).Count);
+        Assert.Equal(MatrixModel.MaxCapabilities / 64, descending.Proofs.GetKeys(AuthorOf(0)).Count);
         Assert.Equal(MatrixModel.MaxCapabilities / 64, Count(descending, "envelopes"));
         Assert.Equal(MatrixModel.MaxCapabilities, Count(descending, "proofs"));
         Assert.True(Holds(ascending, descending));
         Assert.All(deltas.TakeLast(3), d =>
-            Assert.True(ascending.Rejected.Contains(MatrixProofs.KeyOf(d.Delta!)) && descending.Rejected.Contains(MatrixProofs.KeyOf(d.Delta!)))
+            Assert.True(ascending.Rejected.Contains(MatrixProofs.GetKey(d.Delta!)) && descending.Rejected.Contains(MatrixProofs.GetKey(d.Delta!)))
         );
 
         // // A vote cannot evict sums that are backed by a signed envelope.
@@ -166,11 +166,11 @@ public sealed class MatrixStateTests
 
             using var again = new MatrixState(MatrixStore.Open(folder, out _), Self, trust: null);
             Assert.Equal(3UL, again.Model.Find(AuthorOf(0), CapabilityOf(0)).Outcomes);
-            Assert.Equal(2UL, again.Proofs.OutcomesOf(AuthorOf(0), CapabilityOf(0)));
+            Assert.Equal(2UL, again.Proofs.GetProvenOutcomeCount(AuthorOf(0), CapabilityOf(0)));
             Assert.Equal(1, Count(again, "envelopes"));
-            Assert.Equal(0UL, again.Proofs.DigestOf("gone"));
+            Assert.Equal(0UL, again.Proofs.GetDigest("gone"));
             Take(again, less);
-            Assert.Equal([MatrixProofs.KeyOf(greater.Delta!)], again.Proofs.KeysOf(AuthorOf(0)));
+            Assert.Equal([MatrixProofs.GetKey(greater.Delta!)], again.Proofs.GetKeys(AuthorOf(0)));
         }
         finally
         {
@@ -185,8 +185,8 @@ public sealed class MatrixStateTests
         var delta = Delta(0, [(0, 1, 1)]);
         Take(state, delta);
         state.Store.Write("INSERT INTO envelopes VALUES (5, 'gone', x'00')");
-        Assert.Equal(delta.Delta!.Bytes.ToArray(), Assert.Single(state.EnvelopesOf([5, 6, MatrixProofs.KeyOf(delta.Delta)], 1000)));
-        Assert.Empty(state.EnvelopesOf([MatrixProofs.KeyOf(delta.Delta)], 0));
+        Assert.Equal(delta.Delta!.Bytes.ToArray(), Assert.Single(state.GetEnvelopes([5, 6, MatrixProofs.GetKey(delta.Delta)], 1000)));
+        Assert.Empty(state.GetEnvelopes([MatrixProofs.GetKey(delta.Delta)], 0));
     }
 
     private static MatrixState New() => new(MatrixStore.Open(null, out _), Self, trust: null);
@@ -260,7 +260,7 @@ public sealed class MatrixStateTests
     private static MatrixState Synced(MatrixState from)
     {
         var state = New();
-        foreach (var bytes in from.EnvelopesOf(from.Proofs.Digests.SelectMany(a => from.Proofs.KeysOf(a.Author)).Order(), int.MaxValue))
+        foreach (var bytes in from.GetEnvelopes(from.Proofs.Digests.SelectMany(a => from.Proofs.GetKeys(a.Author)).Order(), int.MaxValue))
         {
             var envelope = SignedEnvelope.Open(bytes, DateTimeOffset.UtcNow, out _)!;
             state.Merge(envelope, MatrixGossip.ReadDelta(envelope)!);
@@ -275,8 +275,8 @@ public sealed class MatrixStateTests
         one.Model.ToCanonicalBytes().SequenceEqual(other.Model.ToCanonicalBytes())
         && one.Proofs.Digests.SequenceEqual(other.Proofs.Digests)
         && one.Proofs.Digests.All(a =>
-            one.Proofs.KeysOf(a.Author).Order().SequenceEqual(other.Proofs.KeysOf(a.Author).Order())
-            && one.Proofs.KeysOf(a.Author).All(k => one.Store.Envelope(k) is not null)
+            one.Proofs.GetKeys(a.Author).Order().SequenceEqual(other.Proofs.GetKeys(a.Author).Order())
+            && one.Proofs.GetKeys(a.Author).All(k => one.Store.FindEnvelope(k) is not null)
         );
 
     private static int Count(MatrixState state, string table)

@@ -6,13 +6,13 @@ namespace Hyperspace.Tests.Matrix;
 /// <summary>Tests ranking by outcomes, weighted by author, and the rating of authors against local outcomes.</summary>
 public class OutcomeRankerTests
 {
-    private static readonly uint[] Rain = MatrixTerms.Of("will it rain tomorrow in Lisbon");
+    private static readonly uint[] Rain = MatrixTerms.FromText("will it rain tomorrow in Lisbon");
 
     [Theory]
     [InlineData("Papers about turtles", "paper turtle")]
     [InlineData("Finding the stories I studied", "find story study")]
     [InlineData("PROCESSES; boxes, and classes!", "process box class")]
-    public void Terms_ignore_case_stop_words_and_inflection(string text, string words) => Assert.Equal(MatrixTerms.Of(words), MatrixTerms.Of(text));
+    public void Terms_ignore_case_stop_words_and_inflection(string text, string words) => Assert.Equal(MatrixTerms.FromText(words), MatrixTerms.FromText(text));
 
     [Fact]
     public void Term_hash_matches_the_interop_test_vector() => Assert.Equal(0x89A3B5D3u, MatrixTerms.Hash("rain"));
@@ -28,7 +28,7 @@ public class OutcomeRankerTests
             model.Record("me", "emil/search", Rain, good: false);
         }
 
-        var ranked = leg.Rank(MatrixTerms.Of("rain in Lisbon?"));
+        var ranked = leg.Rank(MatrixTerms.FromText("rain in Lisbon?"));
         Assert.Equal(["dora/weather", "emil/search"], ranked.Select(s => s.Capability));
         Assert.InRange(ranked[0].Score, 0.1, 1);
         Assert.True(ranked[1].Score < 0);
@@ -63,13 +63,13 @@ public class OutcomeRankerTests
         model.Record("bob", "emil/search", Rain, good: true);
         var fresh = new OutcomeRanker(model, "me", _ => 1).Rank(Rain);
         var leg = new OutcomeRanker(model, "me", _ => 0.3);
-        leg.Weigh(a => a == "bob" ? 0 : 1);
+        leg.UpdateWeights(a => a == "bob" ? 0 : 1);
         Assert.Equal(["dora/weather"], leg.Rank(Rain).Select(s => s.Capability));
         model.Record("bob", "emil/search", Rain, good: true);
         Assert.Equal(["dora/weather"], leg.Rank(Rain).Select(s => s.Capability));
-        model.Forget("bob");
+        model.RemoveAuthor("bob");
         model.Record("bob", "emil/search", Rain, good: true);
-        leg.Weigh(_ => 1);
+        leg.UpdateWeights(_ => 1);
         Assert.Equal(fresh, leg.Rank(Rain));
     }
 
@@ -77,15 +77,15 @@ public class OutcomeRankerTests
     public void Honest_authors_agree_with_local_outcomes_and_liars_disagree()
     {
         var model = new MatrixModel();
-        var own = new OwnOutcomes();
+        var own = new LocalOutcomes();
         foreach (var (query, right) in new[] { ("rain in Lisbon", "dora/weather"), ("papers on physics", "emil/search"), ("cook onions", "fay/cook") })
         {
-            var terms = MatrixTerms.Of(query);
+            var terms = MatrixTerms.FromText(query);
             foreach (var capability in new[] { "dora/weather", "emil/search", "fay/cook" })
             {
                 model.Record("honest", capability, terms, capability == right);
                 model.Record("liar", capability, terms, capability != right);
-                own = own.With(new OwnOutcome(capability, [.. terms], capability == right));
+                own = own.With(new LocalOutcome(capability, [.. terms], capability == right));
             }
         }
 
@@ -100,19 +100,19 @@ public class OutcomeRankerTests
     public void Repeated_failures_of_one_tool_count_little_against_an_author_who_praised_it()
     {
         var model = new MatrixModel();
-        var own = new OwnOutcomes();
+        var own = new LocalOutcomes();
         for (uint i = 0; i < 40; i++)
         {
             model.Record("honest", "dora/down", [i, 1000], good: true);
-            own = own.With(new OwnOutcome("dora/down", [i, 1000], Good: false)).With(new OwnOutcome("dora/down", [i, 1000], Good: false));
+            own = own.With(new LocalOutcome("dora/down", [i, 1000], Good: false)).With(new LocalOutcome("dora/down", [i, 1000], Good: false));
         }
 
         var replay = Assert.Single(own.Replay(model, "me", _ => 1));
         Assert.Equal((0, 8), (replay.Agreed, replay.Disagreed));
-        Assert.False(own.IsInformative(new OwnOutcome("dora/down", [7777], Good: false)));
-        Assert.True(own.IsInformative(new OwnOutcome("emil/up", [7777], Good: false)));
-        Assert.False(own.With(new OwnOutcome("emil/up", [7777], Good: false)).IsInformative(new OwnOutcome("emil/up", [7777], Good: false)));
-        Assert.True(own.With(new OwnOutcome("emil/up", [7777], Good: false)).IsInformative(new OwnOutcome("emil/up", [7777], Good: true)));
+        Assert.False(own.IsInformative(new LocalOutcome("dora/down", [7777], Good: false)));
+        Assert.True(own.IsInformative(new LocalOutcome("emil/up", [7777], Good: false)));
+        Assert.False(own.With(new LocalOutcome("emil/up", [7777], Good: false)).IsInformative(new LocalOutcome("emil/up", [7777], Good: false)));
+        Assert.True(own.With(new LocalOutcome("emil/up", [7777], Good: false)).IsInformative(new LocalOutcome("emil/up", [7777], Good: true)));
     }
 
     [Fact]
@@ -173,14 +173,14 @@ public class OutcomeRankerTests
 
         // // Rarity depends neither on the order of records nor on forgotten authors.
         Assert.Equal(new OutcomeRanker(model, "me", _ => 1).Rarity(5), leg.Rarity(5));
-        model.Forget("mallory");
+        model.RemoveAuthor("mallory");
         Assert.Equal(before, leg.Rarity(5));
     }
 
     [Fact]
     public void Strangers_share_a_single_provisional_weight()
     {
-        var weightOf = ProvisionalTrust.Shared(
+        var weightOf = ProvisionalTrust.CreateWeightFunction(
             ["known", "a", "b", "c", "d"],
             a =>
                 a == "known" ? 0.8
@@ -194,13 +194,13 @@ public class OutcomeRankerTests
     [Fact]
     public void Oldest_local_outcomes_are_evicted_at_capacity()
     {
-        var own = new OwnOutcomes();
-        for (var i = 0; i < OwnOutcomes.Capacity + 3; i++)
+        var own = new LocalOutcomes();
+        for (var i = 0; i < LocalOutcomes.Capacity + 3; i++)
         {
-            own = own.With(new OwnOutcome($"dora/{i}", [1], true));
+            own = own.With(new LocalOutcome($"dora/{i}", [1], true));
         }
 
-        Assert.Equal(OwnOutcomes.Capacity, own.Count);
+        Assert.Equal(LocalOutcomes.Capacity, own.Count);
         Assert.Equal("dora/3", own.All.Peek().Capability);
     }
 }

@@ -78,7 +78,7 @@ public class DescribedCapabilityTests
         var tools = new[] { "weather", "sky", "rain-papers", "other" }
             .Select(n => new DiscoveredTool(new("p/" + n), ToolRegistryStateTests.Tool(n, n == "other" ? "rain too" : ""), "p", 0.5, 0, Tiers.Registry))
             .ToList();
-        var matrix = new Dictionary<string, MatrixMessages.Match> { ["p/sky"] = new(0.9, Proven: 0.5), ["p/rain-papers"] = new(0.4, Proven: 0) };
+        var matrix = new Dictionary<string, MatrixMessages.Match> { ["p/sky"] = new(0.9, Evidence: 0.5), ["p/rain-papers"] = new(0.4, Evidence: 0) };
         Assert.Equal(["sky", "rain-papers", "other"], Rank("rain").Select(t => t.Definition.Name));
         Assert.Equal(["weather", "sky"], Rank("weather").Select(t => t.Definition.Name));
         Assert.All(Rank("rain"), t => Assert.InRange(t.Score, 0.000001, 1));

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Matrix.Embedding;
 /// </summary>
 internal sealed class CapabilityEmbeddings
 {
-    private const int MaxQueries = 256;
+    private const int MaxCachedQueries = 256;
 
     private readonly CapabilityIndex _index;
     private readonly EmbeddingRanker _ranker;
@@ -23,14 +23,14 @@ internal sealed class CapabilityEmbeddings
     {
         (_index, _ranker) = (index, new EmbeddingRanker(store, model));
         index.Removed += _ranker.Remove;
-        index.Removed += _queue.Forget;
+        index.Removed += _queue.Remove;
     }
 
     /// <summary>The delay before the next batch. The delay is zero unless the last batch failed.</summary>
-    public TimeSpan Pause => _queue.Pause;
+    public TimeSpan Backoff => _queue.Backoff;
 
     /// <summary>Returns whether a query should be embedded, because its vector is not cached and at least one capability has a vector.</summary>
-    public bool Needs(string query) => _ranker.Count > 0 && !_queries.ContainsKey(query);
+    public bool NeedsQueryVector(string query) => _ranker.Count > 0 && !_queries.ContainsKey(query);
 
     /// <summary>Returns the capabilities nearest to a query, or an empty list if the query's vector is not cached.</summary>
     public IReadOnlyList<Scored> Rank(string query) => _queries.TryGetValue(query, out var vector) ? _ranker.Rank(vector) : [];
@@ -43,7 +43,7 @@ internal sealed class CapabilityEmbeddings
             _queryOrder.Enqueue(query);
         }
 
-        if (_queryOrder.Count > MaxQueries)
+        if (_queryOrder.Count > MaxCachedQueries)
         {
             _queries.Remove(_queryOrder.Dequeue());
         }
@@ -53,19 +53,19 @@ internal sealed class CapabilityEmbeddings
     public (int Done, int Total) Progress => (_ranker.Count, _index.Count);
 
     /// <summary>Returns the capabilities to embed next, or an empty list if every capability has a vector.</summary>
-    public IReadOnlyList<Capability> NextBatch() => [.. _queue.Next(_index.Ids.Where(id => !_ranker.Contains(id))).Select(_index.Find).OfType<Capability>()];
+    public IReadOnlyList<Capability> NextBatch() => [.. _queue.NextBatch(_index.Ids.Where(id => !_ranker.Contains(id))).Select(_index.Find).OfType<Capability>()];
 
     /// <summary>Stores the vectors of a batch. Capabilities that were removed or changed in the meantime are skipped.</summary>
     /// <param name="batch">The capabilities in the batch.</param>
     /// <param name="vectors">The vectors in batch order. An entry is missing or null if embedding failed for that capability.</param>
     public void PutBatch(IReadOnlyList<Capability> batch, IReadOnlyList<float[]?> vectors)
     {
-        List<string> given = [],
+        List<string> succeeded = [],
             failed = [];
         for (var i = 0; i < batch.Count; i++)
         {
             var capability = batch[i];
-            if (_index.Find(capability.Id) is not { } known || TextOf(known) != TextOf(capability))
+            if (_index.Find(capability.Id) is not { } known || GetEmbeddingText(known) != GetEmbeddingText(capability))
             {
                 continue;
             }
@@ -73,7 +73,7 @@ internal sealed class CapabilityEmbeddings
             if (vectors.ElementAtOrDefault(i) is { } vector)
             {
                 _ranker.Put(capability.Id, vector);
-                given.Add(capability.Id);
+                succeeded.Add(capability.Id);
             }
             else
             {
@@ -81,10 +81,10 @@ internal sealed class CapabilityEmbeddings
             }
         }
 
-        _queue.Completed(given, failed);
+        _queue.RecordResult(succeeded, failed);
     }
 
     /// <summary>Returns the text that is embedded for a capability.</summary>
-    public static string TextOf(Capability capability) =>
-        ModelEmbedder.Cut($"{CapabilityIndex.Spaced(capability.Name)}: {capability.Description} {string.Join(' ', capability.Tags)}");
+    public static string GetEmbeddingText(Capability capability) =>
+        ModelEmbedder.Cut($"{CapabilityIndex.SplitIdentifiers(capability.Name)}: {capability.Description} {string.Join(' ', capability.Tags)}");
 }

@@ -14,7 +14,7 @@ namespace Hyperspace.Actors.Matrix.Embedding;
 /// </summary>
 internal sealed class EmbedderActor : HandlerActor, IWithTimers
 {
-    private const int MaxQueries = 32;
+    private const int MaxConcurrentQueries = 32;
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan BatchTimeout = TimeSpan.FromSeconds(30);
 
@@ -22,8 +22,8 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
     private readonly TextEmbedder _model;
     private readonly BeginWork _begin;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private int _queries;
-    private bool _embedding;
+    private int _inFlightQueries;
+    private bool _isBatchInFlight;
     private WorkItem? _work;
 
     public EmbedderActor(IActorRef matrix, TextEmbedder model, BeginWork begin)
@@ -44,13 +44,13 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
 
     private void OnEmbedQuery(EmbedQuery command)
     {
-        if (_queries >= MaxQueries)
+        if (_inFlightQueries >= MaxConcurrentQueries)
         {
             _matrix.Tell(new QueryEmbedded(command.Query, null, command.Request, command.ReplyTo));
             return;
         }
 
-        _queries++;
+        _inFlightQueries++;
         _model
             .VectorsAsync([ModelEmbedder.Cut(Guard.Redaction.Apply(command.Query))], QueryTimeout)
             .PipeTo(Self, success: vectors => new QueryEnded(command, vectors[0], null), failure: e => new QueryEnded(command, null, ModelHttp.ReasonOf(e)));
@@ -58,7 +58,7 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
 
     private void OnQueryEnded(QueryEnded ended)
     {
-        _queries--;
+        _inFlightQueries--;
         if (ended.Vector is null)
         {
             _log.Info("The embedding model returned no vector for a query: {0}", ended.Failure ?? "the response is not a vector");
@@ -69,9 +69,9 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
 
     private void RequestBatch()
     {
-        if (!_embedding && !Timers.IsTimerActive(nameof(RetryDue)))
+        if (!_isBatchInFlight && !Timers.IsTimerActive(nameof(RetryDue)))
         {
-            _embedding = true;
+            _isBatchInFlight = true;
             _matrix.Tell(GetBatch.Instance);
         }
     }
@@ -80,7 +80,7 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
     {
         if (batch.Capabilities.Count == 0)
         {
-            _embedding = false;
+            _isBatchInFlight = false;
             EndWork();
             return;
         }
@@ -88,7 +88,7 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
         _work ??= _begin("Embedding tool and agent descriptions");
         _work.Report(batch.Progress.Done, batch.Progress.Total);
         _model
-            .VectorsAsync([.. batch.Capabilities.Select(CapabilityEmbeddings.TextOf)], BatchTimeout)
+            .VectorsAsync([.. batch.Capabilities.Select(CapabilityEmbeddings.GetEmbeddingText)], BatchTimeout)
             .PipeTo(
                 Self,
                 success: vectors => new BatchEnded(batch.Capabilities, vectors, null),
@@ -98,8 +98,8 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
 
     private void OnBatchStored(BatchStored stored)
     {
-        _embedding = false;
-        if (stored.Pause == TimeSpan.Zero)
+        _isBatchInFlight = false;
+        if (stored.Backoff == TimeSpan.Zero)
         {
             RequestBatch();
             return;
@@ -109,10 +109,10 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
         _log.Warning(
             "The embedding model returned no vectors for {0} capabilities; retry in {1} s: {2}",
             stored.Count,
-            stored.Pause.TotalSeconds,
+            stored.Backoff.TotalSeconds,
             stored.Failure ?? "the response contains no vectors"
         );
-        Timers.StartSingleTimer(nameof(RetryDue), RetryDue.Instance, stored.Pause);
+        Timers.StartSingleTimer(nameof(RetryDue), RetryDue.Instance, stored.Backoff);
     }
 
     private void EndWork()
@@ -158,8 +158,8 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
     /// <summary>Confirms that the vectors of a batch were stored.</summary>
     /// <param name="Count">The number of capabilities in the batch.</param>
     /// <param name="Failure">The reason why the model call failed, or null if it succeeded.</param>
-    /// <param name="Pause">The delay before the next batch.</param>
-    public sealed record BatchStored(int Count, string? Failure, TimeSpan Pause);
+    /// <param name="Backoff">The delay before the next batch.</param>
+    public sealed record BatchStored(int Count, string? Failure, TimeSpan Backoff);
 
     private sealed record QueryEnded(EmbedQuery Command, float[]? Vector, string? Failure);
 

@@ -9,22 +9,22 @@ namespace Hyperspace.Actors.Matrix.Embedding;
 internal sealed class EmbeddingQueue
 {
     private const int MaxDoublings = 5;
-    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, int> _failures = new(StringComparer.Ordinal);
     private int _consecutiveFailures;
 
     /// <summary>The delay before the next request. The delay is zero unless the last request returned no vectors.</summary>
-    public TimeSpan Pause =>
+    public TimeSpan Backoff =>
         _consecutiveFailures == 0
             ? TimeSpan.Zero
-            : TimeSpan.FromSeconds(Math.Min(MaxPause.TotalSeconds, 1 << Math.Min(_consecutiveFailures - 1, MaxDoublings)));
+            : TimeSpan.FromSeconds(Math.Min(MaxBackoff.TotalSeconds, 1 << Math.Min(_consecutiveFailures - 1, MaxDoublings)));
 
     /// <summary>Returns the capability ids for the next request.</summary>
     /// <param name="missing">The ids of the capabilities that have no vector.</param>
-    public IReadOnlyList<string> Next(IEnumerable<string> missing)
+    public IReadOnlyList<string> NextBatch(IEnumerable<string> missing)
     {
-        var (untried, again, least) = (new List<string>(), (string?)null, int.MaxValue);
+        var (untried, retry, fewestFailures) = (new List<string>(), (string?)null, int.MaxValue);
         foreach (var id in missing)
         {
             if (!_failures.TryGetValue(id, out var failures))
@@ -35,24 +35,24 @@ internal sealed class EmbeddingQueue
                     break;
                 }
             }
-            else if (failures < least)
+            else if (failures < fewestFailures)
             {
-                (again, least) = (id, failures);
+                (retry, fewestFailures) = (id, failures);
             }
         }
 
         return untried.Count > 0 ? untried
-            : again is null ? []
-            : [again];
+            : retry is null ? []
+            : [retry];
     }
 
     /// <summary>Records the result of an embedding request.</summary>
-    /// <param name="given">The capabilities that received a vector.</param>
+    /// <param name="succeeded">The capabilities that received a vector.</param>
     /// <param name="failed">The capabilities that did not receive a vector.</param>
-    public void Completed(IReadOnlyCollection<string> given, IReadOnlyCollection<string> failed)
+    public void RecordResult(IReadOnlyCollection<string> succeeded, IReadOnlyCollection<string> failed)
     {
-        _consecutiveFailures = given.Count > 0 || failed.Count == 0 ? 0 : _consecutiveFailures + 1;
-        foreach (var id in given)
+        _consecutiveFailures = succeeded.Count > 0 || failed.Count == 0 ? 0 : _consecutiveFailures + 1;
+        foreach (var id in succeeded)
         {
             _failures.Remove(id);
         }
@@ -64,5 +64,5 @@ internal sealed class EmbeddingQueue
     }
 
     /// <summary>Clears the failure count of a capability that was removed or changed.</summary>
-    public void Forget(string id) => _failures.Remove(id);
+    public void Remove(string id) => _failures.Remove(id);
 }

@@ -12,7 +12,7 @@ internal sealed class AuthorSums
     private readonly SortedSet<string> _unproven = new(StringComparer.Ordinal);
 
     // The proven sums of capabilities that have newer votes. For other proven capabilities, the proven sums equal the current sums.
-    private readonly Dictionary<string, OutcomeSums> _behind = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, OutcomeSums> _provenBehindVotes = new(StringComparer.Ordinal);
 
     /// <summary>The current sums, including unproven votes, ordered by capability id.</summary>
     public IReadOnlyDictionary<string, OutcomeSums> Sums => _sums;
@@ -27,19 +27,19 @@ internal sealed class AuthorSums
     public OutcomeSums Find(string capability) => _sums.GetValueOrDefault(capability, OutcomeSums.Empty);
 
     /// <summary>Returns the sums that a delta proved for a capability, or empty sums if there is no such delta.</summary>
-    public OutcomeSums Proven(string capability) =>
-        !_proven.Contains(capability) ? OutcomeSums.Empty : _behind.GetValueOrDefault(capability) ?? _sums[capability];
+    public OutcomeSums GetProven(string capability) =>
+        !_proven.Contains(capability) ? OutcomeSums.Empty : _provenBehindVotes.GetValueOrDefault(capability) ?? _sums[capability];
 
     /// <summary>Whether adding a capability would require evicting another.</summary>
     public bool IsFull => _sums.Count >= MatrixModel.MaxCapabilities;
 
     /// <summary>The capability to evict next: the highest unproven id, or the highest proven id if all are proven.</summary>
-    public string? Last => _unproven.Max ?? _proven.Max;
+    public string? EvictionCandidate => _unproven.Max ?? _proven.Max;
 
     /// <summary>The highest capability id in ordinal order, whether proven or not.</summary>
-    public string? LastOfAll => string.CompareOrdinal(_unproven.Max, _proven.Max) > 0 ? _unproven.Max : _proven.Max;
+    public string? HighestId => string.CompareOrdinal(_unproven.Max, _proven.Max) > 0 ? _unproven.Max : _proven.Max;
 
-    /// <summary>Returns whether a new capability from a delta displaces <see cref="Last"/>.</summary>
+    /// <summary>Returns whether a new capability from a delta displaces <see cref="EvictionCandidate"/>.</summary>
     public bool Displaces(string capability) => _unproven.Count > 0 || string.CompareOrdinal(capability, _proven.Max) < 0;
 
     /// <summary>Sets a capability's current and proven sums. Returns the previous sums.</summary>
@@ -49,7 +49,7 @@ internal sealed class AuthorSums
     public OutcomeSums Set(string capability, OutcomeSums sums, OutcomeSums proven)
     {
         var before = Find(capability);
-        Size -= before.Size + (_behind.Remove(capability, out var behind) ? behind.Size : 0);
+        Size -= before.Size + (_provenBehindVotes.Remove(capability, out var behind) ? behind.Size : 0);
         Outcomes += sums.Outcomes - before.Outcomes;
         _proven.Remove(capability);
         _unproven.Remove(capability);
@@ -64,7 +64,7 @@ internal sealed class AuthorSums
         (proven.Outcomes > 0 ? _proven : _unproven).Add(capability);
         if (proven.Outcomes > 0 && !ReferenceEquals(proven, sums))
         {
-            _behind[capability] = proven;
+            _provenBehindVotes[capability] = proven;
             Size += proven.Size;
         }
 

@@ -10,8 +10,8 @@ namespace Hyperspace.Actors.Matrix.Model;
 /// <param name="model">The model that holds the outcome sums.</param>
 /// <param name="proofs">The envelopes that prove the sums.</param>
 /// <param name="trust">The source of author weights, or null to weight all authors equally.</param>
-/// <param name="most">The maximum total size of all sums and envelopes. One unit is one term, or <see cref="EnvelopeUnit"/> bytes of envelopes.</param>
-internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITrust? trust, long most = MatrixEviction.MaxSize)
+/// <param name="maxSize">The maximum total size of all sums and envelopes. One unit is one term, or <see cref="EnvelopeUnit"/> bytes of envelopes.</param>
+internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITrust? trust, long maxSize = MatrixEviction.MaxSize)
 {
     /// <summary>The default maximum total size of all sums and envelopes, in size units.</summary>
     public const long MaxSize = 8_000_000;
@@ -23,8 +23,8 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
     private const double MinWeight = 1.0 / 16;
 
     // The lowest-ranked author of the full model, cached per trust version. Authors that do not rank higher are rejected without another scan.
-    private (double Weight, ulong Outcomes, string Author)? _least;
-    private long _version;
+    private (double Weight, ulong Outcomes, string Author)? _lowestRanked;
+    private long _trustVersion;
 
     /// <summary>The current total size of all sums and envelopes, in size units.</summary>
     public long Size => model.Size + (proofs.Bytes / EnvelopeUnit);
@@ -34,42 +34,42 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
     /// </summary>
     /// <param name="author">The author's peer id.</param>
     /// <param name="outcomes">The number of outcomes that the author has published.</param>
-    public bool Admits(string author, ulong outcomes)
+    public bool TryAdmit(string author, ulong outcomes)
     {
-        if (!model.IsFull || model.IsSelf(author) || model.OutcomesOf(author) > 0)
+        if (!model.IsFull || model.IsSelf(author) || model.GetOutcomeCount(author) > 0)
         {
             return true;
         }
 
-        if (_least is null || _version != (trust?.Version ?? 0))
+        if (_lowestRanked is null || _trustVersion != (trust?.Version ?? 0))
         {
-            _version = trust?.Version ?? 0;
-            _least = model.Others.Select(a => (WeightOf(a), model.OutcomesOf(a), a)).Aggregate((one, other) => Compare(one, other) < 0 ? one : other);
+            _trustVersion = trust?.Version ?? 0;
+            _lowestRanked = model.OtherAuthors.Select(a => (GetWeight(a), model.GetOutcomeCount(a), a)).Aggregate((one, other) => Compare(one, other) < 0 ? one : other);
         }
 
-        if (_least is not { } least || Compare((WeightOf(author), outcomes, author), least) <= 0)
+        if (_lowestRanked is not { } lowestRanked || Compare((GetWeight(author), outcomes, author), lowestRanked) <= 0)
         {
             return false;
         }
 
-        model.Forget(least.Author);
-        _least = null;
+        model.RemoveAuthor(lowestRanked.Author);
+        _lowestRanked = null;
         return true;
     }
 
     /// <summary>Evicts capabilities if the total size exceeds the limit.</summary>
     public void Shrink()
     {
-        var enough = most;
-        while (Size > enough && model.Others.MaxBy(Burden) is { } heaviest)
+        var targetSize = maxSize;
+        while (Size > targetSize && model.OtherAuthors.MaxBy(GetEvictionPriority) is { } heaviest)
         {
             // Evict slightly more than necessary, so that the next delta does not trigger another eviction.
-            enough = most - (most / 64);
-            var less = SizeOf(heaviest) * 7 / 8;
+            targetSize = maxSize - (maxSize / 64);
+            var authorTargetSize = GetSize(heaviest) * 7 / 8;
             do
             {
-                model.ForgetLast(heaviest);
-            } while (Size > enough && SizeOf(heaviest) > less);
+                model.EvictLast(heaviest);
+            } while (Size > targetSize && GetSize(heaviest) > authorTargetSize);
         }
     }
 
@@ -78,9 +78,9 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
             ? order
             : string.CompareOrdinal(one.Author, other.Author);
 
-    private double WeightOf(string author) => trust?.WeightOf(author) ?? 1;
+    private double GetWeight(string author) => trust?.WeightOf(author) ?? 1;
 
-    private long SizeOf(string author) => model.SizeOf(author) + (proofs.BytesOf(author) / EnvelopeUnit);
+    private long GetSize(string author) => model.GetSize(author) + (proofs.GetBytes(author) / EnvelopeUnit);
 
-    private double Burden(string author) => SizeOf(author) / (WeightOf(author) + MinWeight);
+    private double GetEvictionPriority(string author) => GetSize(author) / (GetWeight(author) + MinWeight);
 }

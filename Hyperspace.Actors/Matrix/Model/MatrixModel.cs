@@ -10,10 +10,10 @@ internal enum VoteResult
     Applied,
 
     /// <summary>The sums already include this vote or a newer one.</summary>
-    Known,
+    Duplicate,
 
     /// <summary>Earlier votes are missing. The author's next delta contains them.</summary>
-    Early,
+    OutOfOrder,
 
     /// <summary>The model does not accept this author or capability.</summary>
     Refused,
@@ -32,7 +32,7 @@ internal enum SumsResult
     Proven,
 
     /// <summary>The sums were new and are now proven.</summary>
-    News,
+    Updated,
 }
 
 /// <summary>A change to one author's sums for one capability.</summary>
@@ -62,10 +62,10 @@ internal sealed class MatrixModel(string self = "")
     public const int MaxCapabilities = 4096;
 
     /// <summary>The maximum length of a capability id, in characters.</summary>
-    public const int MaxCapability = 256;
+    public const int MaxCapabilityIdLength = 256;
 
     private readonly Dictionary<string, AuthorSums> _authors = new(StringComparer.Ordinal);
-    private int _others;
+    private int _otherAuthorCount;
 
     /// <summary>Raised synchronously after each change.</summary>
     public event Action<SumsChange>? Changed;
@@ -74,55 +74,55 @@ internal sealed class MatrixModel(string self = "")
     public IReadOnlyCollection<string> Authors => _authors.Keys;
 
     /// <summary>The authors other than this peer, in no particular order.</summary>
-    public IEnumerable<string> Others => _authors.Keys.Where(a => !IsSelf(a));
+    public IEnumerable<string> OtherAuthors => _authors.Keys.Where(a => !IsSelf(a));
 
     /// <summary>Whether the author limit has been reached.</summary>
-    public bool IsFull => _others >= MaxAuthors;
+    public bool IsFull => _otherAuthorCount >= MaxAuthors;
 
     /// <summary>The total size of all sums, in the units of <see cref="OutcomeSums.Size"/>.</summary>
     public long Size { get; private set; }
 
     /// <summary>Returns an author's sums for a capability, or empty sums if there are none.</summary>
-    public OutcomeSums Find(string author, string capability) => _authors.TryGetValue(author, out var known) ? known.Find(capability) : OutcomeSums.Empty;
+    public OutcomeSums Find(string author, string capability) => _authors.TryGetValue(author, out var authorSums) ? authorSums.Find(capability) : OutcomeSums.Empty;
 
     /// <summary>Returns an author's sums, ordered by capability id.</summary>
-    public IReadOnlyDictionary<string, OutcomeSums> Of(string author) =>
-        _authors.TryGetValue(author, out var known) ? known.Sums : new SortedDictionary<string, OutcomeSums>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, OutcomeSums> GetSums(string author) =>
+        _authors.TryGetValue(author, out var authorSums) ? authorSums.Sums : new SortedDictionary<string, OutcomeSums>(StringComparer.Ordinal);
 
     /// <summary>Returns the number of outcomes that an author has published.</summary>
-    public ulong OutcomesOf(string author) => _authors.TryGetValue(author, out var known) ? known.Outcomes : 0;
+    public ulong GetOutcomeCount(string author) => _authors.TryGetValue(author, out var authorSums) ? authorSums.Outcomes : 0;
 
     /// <summary>Returns the total size of an author's sums.</summary>
-    public long SizeOf(string author) => _authors.TryGetValue(author, out var known) ? known.Size : 0;
+    public long GetSize(string author) => _authors.TryGetValue(author, out var authorSums) ? authorSums.Size : 0;
 
     /// <summary>Returns whether an author is this peer, under either its peer id or the empty name for unpublished outcomes.</summary>
     public bool IsSelf(string author) => author.Length == 0 || author == self;
 
     /// <summary>Returns whether an author offers a capability itself. An author's outcomes for its own capabilities do not count.</summary>
-    public static bool IsOwn(string author, string capability) =>
+    public static bool IsOfferedBy(string author, string capability) =>
         author.Length > 0 && capability.Length > author.Length && capability[author.Length] == '/' && capability.StartsWith(author, StringComparison.Ordinal);
 
     /// <summary>Records a local outcome. Returns its 1-based ordinal, or 0 if the author has reached the capability limit.</summary>
     public ulong Record(string author, string capability, ReadOnlySpan<uint> terms, bool good)
     {
-        if (!Fits(author, capability) || Author(author) is not { } known)
+        if (!IsAcceptable(author, capability) || GetOrCreateAuthor(author) is not { } authorSums)
         {
             return 0;
         }
 
-        var before = known.Find(capability);
-        if (before.Outcomes == 0 && known.IsFull)
+        var before = authorSums.Find(capability);
+        if (before.Outcomes == 0 && authorSums.IsFull)
         {
-            if (string.CompareOrdinal(capability, known.LastOfAll) > 0)
+            if (string.CompareOrdinal(capability, authorSums.HighestId) > 0)
             {
                 return 0;
             }
 
-            Set(author, known, known.LastOfAll!, OutcomeSums.Empty, OutcomeSums.Empty);
+            Set(author, authorSums, authorSums.HighestId!, OutcomeSums.Empty, OutcomeSums.Empty);
         }
 
         var after = before.With(terms, good);
-        Set(author, known, capability, after, known.Proven(capability));
+        Set(author, authorSums, capability, after, authorSums.GetProven(capability));
         return after.Outcomes;
     }
 
@@ -132,52 +132,52 @@ internal sealed class MatrixModel(string self = "")
         var before = Find(author, capability);
         if (ordinal <= before.Outcomes)
         {
-            return VoteResult.Known;
+            return VoteResult.Duplicate;
         }
 
         if (ordinal > before.Outcomes + 1)
         {
-            return VoteResult.Early;
+            return VoteResult.OutOfOrder;
         }
 
-        if (!Fits(author, capability) || Author(author) is not { } known || (before.Outcomes == 0 && known.IsFull))
+        if (!IsAcceptable(author, capability) || GetOrCreateAuthor(author) is not { } authorSums || (before.Outcomes == 0 && authorSums.IsFull))
         {
             return VoteResult.Refused;
         }
 
-        Set(author, known, capability, before.With(terms, good), known.Proven(capability));
+        Set(author, authorSums, capability, before.With(terms, good), authorSums.GetProven(capability));
         return VoteResult.Applied;
     }
 
     /// <summary>Merges an author's sums for a capability from a signed delta.</summary>
     public SumsResult Merge(string author, string capability, OutcomeSums sums)
     {
-        if (sums.Outcomes == 0 || !Fits(author, capability) || Author(author) is not { } known)
+        if (sums.Outcomes == 0 || !IsAcceptable(author, capability) || GetOrCreateAuthor(author) is not { } authorSums)
         {
             return SumsResult.Refused;
         }
 
-        var (before, order) = (known.Find(capability), sums.CompareTo(known.Proven(capability)));
+        var (before, order) = (authorSums.Find(capability), sums.CompareTo(authorSums.GetProven(capability)));
         if (order <= 0)
         {
             return order == 0 ? SumsResult.Same : SumsResult.Refused;
         }
 
-        if (before.Outcomes == 0 && known.IsFull)
+        if (before.Outcomes == 0 && authorSums.IsFull)
         {
-            if (!known.Displaces(capability))
+            if (!authorSums.Displaces(capability))
             {
                 return SumsResult.Refused;
             }
 
-            Set(author, known, known.Last!, OutcomeSums.Empty, OutcomeSums.Empty);
+            Set(author, authorSums, authorSums.EvictionCandidate!, OutcomeSums.Empty, OutcomeSums.Empty);
         }
 
         // Keep votes that are ahead of the delta. If the outcome counts are equal, prefer the signed sums to sums built from votes.
         var after = before.Outcomes > sums.Outcomes ? before : sums;
         var same = after.CompareTo(before) == 0;
-        Set(author, known, capability, after, sums);
-        return same ? SumsResult.Proven : SumsResult.News;
+        Set(author, authorSums, capability, after, sums);
+        return same ? SumsResult.Proven : SumsResult.Updated;
     }
 
     /// <summary>Restores persisted sums after a restart.</summary>
@@ -187,27 +187,27 @@ internal sealed class MatrixModel(string self = "")
     /// <param name="proven">The part of the sums that a delta proves, or empty sums if there is no such delta.</param>
     public void Restore(string author, string capability, OutcomeSums sums, OutcomeSums proven)
     {
-        if (Fits(author, capability) && Author(author) is { } known)
+        if (IsAcceptable(author, capability) && GetOrCreateAuthor(author) is { } authorSums)
         {
-            Set(author, known, capability, sums, proven.CompareTo(sums) == 0 ? sums : proven);
+            Set(author, authorSums, capability, sums, proven.CompareTo(sums) == 0 ? sums : proven);
         }
     }
 
     /// <summary>Evicts the author's capability with the highest id, preferring unproven capabilities.</summary>
-    public void ForgetLast(string author)
+    public void EvictLast(string author)
     {
-        if (_authors.TryGetValue(author, out var known) && known.Last is { } last)
+        if (_authors.TryGetValue(author, out var authorSums) && authorSums.EvictionCandidate is { } last)
         {
-            Set(author, known, last, OutcomeSums.Empty, OutcomeSums.Empty);
+            Set(author, authorSums, last, OutcomeSums.Empty, OutcomeSums.Empty);
         }
     }
 
     /// <summary>Removes all of an author's sums.</summary>
-    public void Forget(string author)
+    public void RemoveAuthor(string author)
     {
         while (_authors.ContainsKey(author))
         {
-            ForgetLast(author);
+            EvictLast(author);
         }
     }
 
@@ -215,10 +215,10 @@ internal sealed class MatrixModel(string self = "")
     public byte[] ToCanonicalBytes()
     {
         using var bytes = new MemoryStream();
-        foreach (var (author, known) in _authors.Where(a => a.Key.Length > 0).OrderBy(a => a.Key, StringComparer.Ordinal))
+        foreach (var (author, authorSums) in _authors.Where(a => a.Key.Length > 0).OrderBy(a => a.Key, StringComparer.Ordinal))
         {
             new MatrixVote { Capability = author }.WriteDelimitedTo(bytes);
-            foreach (var (capability, sums) in known.Sums)
+            foreach (var (capability, sums) in authorSums.Sums)
             {
                 sums.ToWire(capability).WriteDelimitedTo(bytes);
             }
@@ -227,26 +227,26 @@ internal sealed class MatrixModel(string self = "")
         return bytes.ToArray();
     }
 
-    private static bool Fits(string author, string capability) => capability.Length is > 0 and <= MaxCapability && !IsOwn(author, capability);
+    private static bool IsAcceptable(string author, string capability) => capability.Length is > 0 and <= MaxCapabilityIdLength && !IsOfferedBy(author, capability);
 
     // Returns null if the author limit is reached. A new author is added to the model when its first sums are set.
-    private AuthorSums? Author(string author) =>
-        _authors.TryGetValue(author, out var known) ? known
+    private AuthorSums? GetOrCreateAuthor(string author) =>
+        _authors.TryGetValue(author, out var authorSums) ? authorSums
         : IsFull && !IsSelf(author) ? null
         : new AuthorSums();
 
-    private void Set(string author, AuthorSums known, string capability, OutcomeSums after, OutcomeSums proven)
+    private void Set(string author, AuthorSums authorSums, string capability, OutcomeSums after, OutcomeSums proven)
     {
-        Size -= known.Size;
-        var before = known.Set(capability, after, proven);
-        Size += known.Size;
-        if (known.Sums.Count > 0)
+        Size -= authorSums.Size;
+        var before = authorSums.Set(capability, after, proven);
+        Size += authorSums.Size;
+        if (authorSums.Sums.Count > 0)
         {
-            _others += _authors.TryAdd(author, known) && !IsSelf(author) ? 1 : 0;
+            _otherAuthorCount += _authors.TryAdd(author, authorSums) && !IsSelf(author) ? 1 : 0;
         }
         else
         {
-            _others -= _authors.Remove(author) && !IsSelf(author) ? 1 : 0;
+            _otherAuthorCount -= _authors.Remove(author) && !IsSelf(author) ? 1 : 0;
         }
 
         Changed?.Invoke(new SumsChange(author, capability, before, after));

@@ -14,7 +14,7 @@ internal sealed class MatrixProofs
     private readonly HashSet<ulong> _keys = [];
 
     /// <summary>Returns an envelope's key, which is the first 8 bytes of its id.</summary>
-    public static ulong KeyOf(SignedEnvelope envelope) => BinaryPrimitives.ReadUInt64LittleEndian(Convert.FromHexString(envelope.Id.AsSpan(0, 16)));
+    public static ulong GetKey(SignedEnvelope envelope) => BinaryPrimitives.ReadUInt64LittleEndian(Convert.FromHexString(envelope.Id.AsSpan(0, 16)));
 
     /// <summary>Each author with the XOR of its envelope keys, in ordinal order of author.</summary>
     public IEnumerable<(string Author, ulong Digest)> Digests => _authors.OrderBy(a => a.Key, StringComparer.Ordinal).Select(a => (a.Key, a.Value.Digest));
@@ -25,19 +25,19 @@ internal sealed class MatrixProofs
     /// <summary>
     /// Returns an author's digest, or 0 if the author has no envelopes. Peers that have the same envelopes for the author get the same digest.
     /// </summary>
-    public ulong DigestOf(string author) => _authors.TryGetValue(author, out var known) ? known.Digest : 0;
+    public ulong GetDigest(string author) => _authors.TryGetValue(author, out var known) ? known.Digest : 0;
 
     /// <summary>Returns the keys of an author's envelopes.</summary>
-    public IReadOnlyCollection<ulong> KeysOf(string author) => _authors.TryGetValue(author, out var known) ? known.Uses.Keys : [];
+    public IReadOnlyCollection<ulong> GetKeys(string author) => _authors.TryGetValue(author, out var known) ? known.Uses.Keys : [];
 
     /// <summary>Returns the total size of an author's envelopes, in bytes.</summary>
-    public long BytesOf(string author) => _authors.TryGetValue(author, out var known) ? known.Bytes : 0;
+    public long GetBytes(string author) => _authors.TryGetValue(author, out var known) ? known.Bytes : 0;
 
     /// <summary>Returns whether an envelope is stored.</summary>
     public bool Contains(ulong key) => _keys.Contains(key);
 
     /// <summary>Returns the number of outcomes that an envelope proves for an author and capability, or 0 if there is no envelope.</summary>
-    public ulong OutcomesOf(string author, string capability) =>
+    public ulong GetProvenOutcomeCount(string author, string capability) =>
         _authors.TryGetValue(author, out var known) && known.Proofs.TryGetValue(capability, out var proof) ? proof.Outcomes : 0;
 
     /// <summary>Records the envelope for sums that the model accepted as proven. Returns whether the envelope is now their proof.</summary>
@@ -46,29 +46,29 @@ internal sealed class MatrixProofs
     /// <param name="outcomes">The number of outcomes in the sums.</param>
     /// <param name="envelope">The envelope's key and size in bytes.</param>
     /// <param name="same">Whether another envelope already proves identical sums. If so, the envelope with the greater key wins.</param>
-    /// <param name="forgotten">The key of an envelope that no longer proves any sums, or null if there is none.</param>
-    public bool Put(string author, string capability, ulong outcomes, (ulong Key, int Bytes) envelope, bool same, out ulong? forgotten)
+    /// <param name="releasedKey">The key of an envelope that no longer proves any sums, or null if there is none.</param>
+    public bool Put(string author, string capability, ulong outcomes, (ulong Key, int Bytes) envelope, bool same, out ulong? releasedKey)
     {
-        forgotten = null;
+        releasedKey = null;
         if (!_authors.TryGetValue(author, out var known))
         {
             _authors.Add(author, known = new Author());
         }
 
-        var before = known.Proofs.TryGetValue(capability, out var proof);
-        if (before && same && envelope.Key <= proof.Key)
+        var hadProof = known.Proofs.TryGetValue(capability, out var proof);
+        if (hadProof && same && envelope.Key <= proof.Key)
         {
             return false;
         }
 
         known.Proofs[capability] = (outcomes, envelope.Key);
-        if (known.Use(envelope.Key, envelope.Bytes))
+        if (known.AddReference(envelope.Key, envelope.Bytes))
         {
             Bytes += envelope.Bytes;
             _keys.Add(envelope.Key);
         }
 
-        forgotten = before ? Release(known, proof.Key) : null;
+        releasedKey = hadProof ? Release(known, proof.Key) : null;
         return true;
     }
 
@@ -111,7 +111,7 @@ internal sealed class MatrixProofs
         public long Bytes { get; private set; }
 
         /// <summary>Adds a reference to an envelope. Returns whether it is the first reference.</summary>
-        public bool Use(ulong key, int bytes)
+        public bool AddReference(ulong key, int bytes)
         {
             var known = Uses.TryGetValue(key, out var use);
             Uses[key] = known ? use with { Uses = use.Uses + 1 } : (1, bytes);

@@ -19,7 +19,7 @@ internal sealed class OutcomeSums
     public static readonly OutcomeSums Empty = new(0, 0, [], [], []);
 
     // The per-capability overhead beyond its terms: the name and the entries in trees and tables.
-    private const int OwnSize = 32;
+    private const int FixedOverhead = 32;
 
     private readonly uint[] _terms;
     private readonly uint[] _good;
@@ -35,7 +35,7 @@ internal sealed class OutcomeSums
     public ulong Good { get; }
 
     /// <summary>The approximate memory size, where one term is one unit. The size is 0 if there are no outcomes.</summary>
-    public int Size => Outcomes == 0 ? 0 : OwnSize + _terms.Length;
+    public int Size => Outcomes == 0 ? 0 : FixedOverhead + _terms.Length;
 
     /// <summary>The term hashes, in ascending order.</summary>
     public ReadOnlySpan<uint> Terms => _terms;
@@ -56,14 +56,14 @@ internal sealed class OutcomeSums
             return this;
         }
 
-        var room = MaxTerms - _terms.Length;
+        var freeTermSlots = MaxTerms - _terms.Length;
         var merged = new List<uint>(_terms.Length + terms.Length);
         var (goods, bads) = (new List<uint>(merged.Capacity), new List<uint>(merged.Capacity));
         for (int i = 0, j = 0; i < _terms.Length || j < terms.Length; )
         {
             var known = i < _terms.Length && (j == terms.Length || _terms[i] <= terms[j]);
             var hit = j < terms.Length && (i == _terms.Length || terms[j] <= _terms[i]);
-            if (known || room-- > 0)
+            if (known || freeTermSlots-- > 0)
             {
                 merged.Add(known ? _terms[i] : terms[j]);
                 goods.Add((known ? _good[i] : 0) + (hit && good ? 1u : 0));
@@ -120,21 +120,21 @@ internal sealed class OutcomeSums
     public static OutcomeSums? FromWire(MatrixSums wire)
     {
         var bad = wire.Outcomes - wire.Good;
-        var fits =
+        var isValid =
             wire.Outcomes is > 0 and <= MaxOutcomes
             && wire.Good <= wire.Outcomes
             && wire.Terms.Count <= MaxTerms
             && wire.GoodCounts.Count == wire.Terms.Count
             && wire.BadCounts.Count == wire.Terms.Count;
-        for (var i = 0; fits && i < wire.Terms.Count; i++)
+        for (var i = 0; isValid && i < wire.Terms.Count; i++)
         {
-            fits =
+            isValid =
                 (i == 0 || wire.Terms[i] > wire.Terms[i - 1])
                 && wire.GoodCounts[i] <= wire.Good
                 && wire.BadCounts[i] <= bad
                 && wire.GoodCounts[i] + (ulong)wire.BadCounts[i] > 0;
         }
 
-        return fits ? new OutcomeSums(wire.Outcomes, wire.Good, [.. wire.Terms], [.. wire.GoodCounts], [.. wire.BadCounts]) : null;
+        return isValid ? new OutcomeSums(wire.Outcomes, wire.Good, [.. wire.Terms], [.. wire.GoodCounts], [.. wire.BadCounts]) : null;
     }
 }

@@ -13,12 +13,12 @@ internal sealed class ProviderShares(string self)
     );
 
     /// <summary>Returns the ids of a provider's capabilities, in ordinal order.</summary>
-    public IReadOnlyCollection<string> Of(string provider) => _ids.TryGetValue(provider, out var ids) ? ids : [];
+    public IReadOnlyCollection<string> GetCapabilityIds(string provider) => _ids.TryGetValue(provider, out var ids) ? ids : [];
 
     /// <summary>Records that a capability was added.</summary>
     public void Add(string id)
     {
-        var provider = ProviderOf(id);
+        var provider = GetProvider(id);
         if (!_ids.TryGetValue(provider, out var ids))
         {
             _ids.Add(provider, ids = new SortedSet<string>(StringComparer.Ordinal));
@@ -30,7 +30,7 @@ internal sealed class ProviderShares(string self)
     /// <summary>Records that a capability was removed.</summary>
     public void Remove(string id)
     {
-        var provider = ProviderOf(id);
+        var provider = GetProvider(id);
         if (_ids.TryGetValue(provider, out var ids) && ids.Remove(id))
         {
             Count(provider, ids.Count + 1, -1);
@@ -46,22 +46,22 @@ internal sealed class ProviderShares(string self)
     /// the new capability's provider, so that two renewed records do not keep evicting each other.
     /// </summary>
     /// <param name="id">The id of the new capability.</param>
-    public string? EvictedFor(string id)
+    public string? FindEvictionCandidate(string id)
     {
-        var provider = ProviderOf(id);
-        return _others.Count > 0 && _others.Max is var most && (provider == self || Of(provider).Count + 1 < most.Count) ? _ids[most.Provider].Max : null;
+        var provider = GetProvider(id);
+        return _others.Count > 0 && _others.Max is var largest && (provider == self || GetCapabilityIds(provider).Count + 1 < largest.Count) ? _ids[largest.Provider].Max : null;
     }
 
-    private static string ProviderOf(string id) => id.IndexOf('/', StringComparison.Ordinal) is >= 0 and var end ? id[..end] : id;
+    private static string GetProvider(string id) => id.IndexOf('/', StringComparison.Ordinal) is >= 0 and var end ? id[..end] : id;
 
-    private void Count(string provider, int before, int more)
+    private void Count(string provider, int before, int delta)
     {
         if (provider != self)
         {
             _others.Remove((before, provider));
-            if (before + more > 0)
+            if (before + delta > 0)
             {
-                _others.Add((before + more, provider));
+                _others.Add((before + delta, provider));
             }
         }
     }

@@ -4,8 +4,8 @@ namespace Hyperspace.Actors.Matrix.Model;
 /// Retains checkpoints of each author's sums, so that the author's recent outcomes can be evaluated separately. The largest checkpoints are dropped when they
 /// use too much memory. Checkpoints are not persisted. This type is not thread-safe.
 /// </summary>
-/// <param name="most">The maximum total size of the checkpoints, in the units of <see cref="OutcomeSums.Size"/>.</param>
-internal sealed class RecentSums(long most = RecentSums.MaxSize)
+/// <param name="maxSize">The maximum total size of the checkpoints, in the units of <see cref="OutcomeSums.Size"/>.</param>
+internal sealed class RecentSums(long maxSize = RecentSums.MaxSize)
 {
     /// <summary>The number of an author's outcomes between checkpoints. Between one and two times this many outcomes count as recent.</summary>
     public const ulong Window = 64;
@@ -13,10 +13,10 @@ internal sealed class RecentSums(long most = RecentSums.MaxSize)
     // Checkpoints are held in memory in addition to the current sums.
     private const long MaxSize = 4_000_000;
 
-    private static readonly Past Nothing = new(0, new Dictionary<string, OutcomeSums>(), 0);
-    private readonly Dictionary<string, (Past Earlier, Past Later)> _authors = new(StringComparer.Ordinal);
+    private static readonly Checkpoint EmptyCheckpoint = new(0, new Dictionary<string, OutcomeSums>(), 0);
+    private readonly Dictionary<string, (Checkpoint Earlier, Checkpoint Later)> _authors = new(StringComparer.Ordinal);
 
-    private sealed record Past(ulong Outcomes, IReadOnlyDictionary<string, OutcomeSums> Sums, long Size);
+    private sealed record Checkpoint(ulong Outcomes, IReadOnlyDictionary<string, OutcomeSums> Sums, long Size);
 
     /// <summary>The total size of the checkpoints.</summary>
     public long Size { get; private set; }
@@ -24,40 +24,40 @@ internal sealed class RecentSums(long most = RecentSums.MaxSize)
     /// <summary>Takes a new checkpoint for each author that has advanced by a full window, and drops the checkpoints of removed authors.</summary>
     public void Update(MatrixModel model)
     {
-        foreach (var gone in _authors.Keys.Where(a => model.OutcomesOf(a) == 0).ToList())
+        foreach (var removed in _authors.Keys.Where(a => model.GetOutcomeCount(a) == 0).ToList())
         {
-            Size -= SizeOf(gone);
-            _authors.Remove(gone);
+            Size -= GetSize(removed);
+            _authors.Remove(removed);
         }
 
-        foreach (var author in model.Others)
+        foreach (var author in model.OtherAuthors)
         {
-            var outcomes = model.OutcomesOf(author);
+            var outcomes = model.GetOutcomeCount(author);
             if (!_authors.TryGetValue(author, out var past))
             {
                 // Initially all outcomes are recent, because there is no checkpoint to compare with.
-                _authors[author] = (Nothing, Nothing);
+                _authors[author] = (EmptyCheckpoint, EmptyCheckpoint);
             }
             else if (outcomes >= past.Later.Outcomes + Window)
             {
-                var now = new Past(outcomes, new Dictionary<string, OutcomeSums>(model.Of(author), StringComparer.Ordinal), model.SizeOf(author));
+                var now = new Checkpoint(outcomes, new Dictionary<string, OutcomeSums>(model.GetSums(author), StringComparer.Ordinal), model.GetSize(author));
                 Size += now.Size - past.Earlier.Size;
                 _authors[author] = (past.Later, now);
             }
         }
 
-        while (Size > most)
+        while (Size > maxSize)
         {
             // Keep the outcome count, so that the author's sums are not copied again until another window has passed.
-            var heaviest = _authors.Keys.MaxBy(SizeOf)!;
-            Size -= SizeOf(heaviest);
-            _authors[heaviest] = (Nothing, Nothing with { Outcomes = _authors[heaviest].Later.Outcomes });
+            var heaviest = _authors.Keys.MaxBy(GetSize)!;
+            Size -= GetSize(heaviest);
+            _authors[heaviest] = (EmptyCheckpoint, EmptyCheckpoint with { Outcomes = _authors[heaviest].Later.Outcomes });
         }
     }
 
     /// <summary>Returns the checkpointed sums for an author and capability, or empty sums if there are none.</summary>
-    public OutcomeSums Before(string author, string capability) =>
+    public OutcomeSums GetBaseline(string author, string capability) =>
         _authors.TryGetValue(author, out var past) ? past.Earlier.Sums.GetValueOrDefault(capability, OutcomeSums.Empty) : OutcomeSums.Empty;
 
-    private long SizeOf(string author) => _authors.TryGetValue(author, out var past) ? past.Earlier.Size + past.Later.Size : 0;
+    private long GetSize(string author) => _authors.TryGetValue(author, out var past) ? past.Earlier.Size + past.Later.Size : 0;
 }

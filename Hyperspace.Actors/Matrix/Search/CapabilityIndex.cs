@@ -33,7 +33,7 @@ internal sealed partial class CapabilityIndex
     private const double MinCosine = 0.15;
 
     // Peers renew their offers every minute, and not every renewal is persisted. After a restart, a capability may expire up to this much too early.
-    private const long UnwrittenRenewalMs = 5 * 60 * 1000;
+    private const long MaxUnpersistedRenewalMs = 5 * 60 * 1000;
 
     private readonly MatrixStore _store;
     private readonly int _capacity;
@@ -46,7 +46,7 @@ internal sealed partial class CapabilityIndex
     private readonly List<UInt128> _digests = [];
     private readonly Stack<int> _free = new();
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, int> _documents = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _documentFrequencies = new(StringComparer.Ordinal);
     private sbyte[] _vectors = [];
 
     /// <summary>Loads the index from a store.</summary>
@@ -68,14 +68,14 @@ internal sealed partial class CapabilityIndex
                 }
 
                 Grow();
-                Place(number, reader.GetString(1), reader.GetInt64(2), MemoryMarshal.Cast<byte, sbyte>((byte[])reader[3]));
+                SetEntry(number, reader.GetString(1), reader.GetInt64(2), MemoryMarshal.Cast<byte, sbyte>((byte[])reader[3]));
             }
         }
 
         using var words = store.Read("SELECT term, doc FROM vocabulary");
         while (words.Read())
         {
-            _documents[words.GetString(0)] = words.GetInt32(1);
+            _documentFrequencies[words.GetString(0)] = words.GetInt32(1);
         }
     }
 
@@ -92,9 +92,9 @@ internal sealed partial class CapabilityIndex
     /// Adds triggers to a connection so that inserting or deleting capability rows directly updates the full-text index, as <see cref="Put"/> and
     /// <see cref="Remove"/> do.
     /// </summary>
-    public static void KeepWords(SqliteConnection file)
+    public static void RegisterFullTextTriggers(SqliteConnection file)
     {
-        file.CreateFunction("words_of", (string text, string tags) => string.Join(' ', MatrixTerms.Words(Spaced($"{text} {tags}"))));
+        file.CreateFunction("words_of", (string text, string tags) => string.Join(' ', MatrixTerms.Tokenize(SplitIdentifiers($"{text} {tags}"))));
         file.Execute(
             """
             CREATE TEMP TRIGGER words_added AFTER INSERT ON main.capabilities BEGIN
@@ -111,14 +111,14 @@ internal sealed partial class CapabilityIndex
     public bool Put(Capability capability, long expiresMs)
     {
         var tags = string.Join(' ', capability.Tags);
-        var digest = DigestOf(capability, tags);
+        var digest = ComputeDigest(capability, tags);
         if (_numbers.TryGetValue(capability.Id, out var number))
         {
             if (_digests[number] == digest || HasSameTexts(Find(capability.Id)!, capability))
             {
                 _digests[number] = digest;
                 _expires[number] = expiresMs;
-                if (expiresMs < _writtenExpires[number] || expiresMs - _writtenExpires[number] > UnwrittenRenewalMs)
+                if (expiresMs < _writtenExpires[number] || expiresMs - _writtenExpires[number] > MaxUnpersistedRenewalMs)
                 {
                     _writtenExpires[number] = expiresMs;
                     _store.Write("UPDATE capabilities SET expires_ms = $expires WHERE number = $number", ("$expires", expiresMs), ("$number", number));
@@ -131,12 +131,12 @@ internal sealed partial class CapabilityIndex
         }
         else if (_numbers.Count >= _capacity)
         {
-            if (_shares.EvictedFor(capability.Id) is not { } yielding)
+            if (_shares.FindEvictionCandidate(capability.Id) is not { } evicted)
             {
                 return false;
             }
 
-            Remove(yielding);
+            Remove(evicted);
         }
 
         if (!_free.TryPop(out number))
@@ -145,9 +145,9 @@ internal sealed partial class CapabilityIndex
             Grow();
         }
 
-        var (name, body) = (Spaced(capability.Name), Spaced($"{capability.Description} {tags}"));
-        var vector = CharVectors.Of($"{name} {body}");
-        Place(number, capability.Id, expiresMs, vector);
+        var (name, body) = (SplitIdentifiers(capability.Name), SplitIdentifiers($"{capability.Description} {tags}"));
+        var vector = CharVectors.FromText($"{name} {body}");
+        SetEntry(number, capability.Id, expiresMs, vector);
         _digests[number] = digest;
         _store.Write(
             "INSERT INTO capabilities VALUES ($number, $id, $type, $name, $description, $tags, $peer, $expires, $vector)",
@@ -161,8 +161,8 @@ internal sealed partial class CapabilityIndex
             ("$expires", expiresMs),
             ("$vector", MemoryMarshal.AsBytes(vector.AsSpan()).ToArray())
         );
-        List<string> names = [.. MatrixTerms.Words(name)],
-            words = [.. MatrixTerms.Words(body)];
+        List<string> names = [.. MatrixTerms.Tokenize(name)],
+            words = [.. MatrixTerms.Tokenize(body)];
         _store.Write(
             "INSERT INTO words (rowid, name, body) VALUES ($number, $name, $body)",
             ("$number", number),
@@ -171,7 +171,7 @@ internal sealed partial class CapabilityIndex
         );
         foreach (var word in names.Concat(words).Distinct(StringComparer.Ordinal))
         {
-            CollectionsMarshal.GetValueRefOrAddDefault(_documents, word, out _)++;
+            CollectionsMarshal.GetValueRefOrAddDefault(_documentFrequencies, word, out _)++;
         }
 
         return true;
@@ -185,12 +185,12 @@ internal sealed partial class CapabilityIndex
             return;
         }
 
-        var gone = Find(id)!;
-        foreach (var word in MatrixTerms.Words(Spaced($"{gone.Name} {gone.Description} {string.Join(' ', gone.Tags)}")).Distinct(StringComparer.Ordinal))
+        var removed = Find(id)!;
+        foreach (var word in MatrixTerms.Tokenize(SplitIdentifiers($"{removed.Name} {removed.Description} {string.Join(' ', removed.Tags)}")).Distinct(StringComparer.Ordinal))
         {
-            if (--CollectionsMarshal.GetValueRefOrAddDefault(_documents, word, out _) <= 0)
+            if (--CollectionsMarshal.GetValueRefOrAddDefault(_documentFrequencies, word, out _) <= 0)
             {
-                _documents.Remove(word);
+                _documentFrequencies.Remove(word);
             }
         }
 
@@ -203,7 +203,7 @@ internal sealed partial class CapabilityIndex
         _numbers.Remove(id);
         _ids[number] = null;
         _free.Push(number);
-        VectorOf(number).Clear();
+        GetVector(number).Clear();
         Removed?.Invoke(id);
     }
 
@@ -217,7 +217,7 @@ internal sealed partial class CapabilityIndex
     }
 
     /// <summary>Returns the ids of one peer's capabilities.</summary>
-    public IReadOnlyCollection<string> OfPeer(string peerId) => _shares.Of(peerId);
+    public IReadOnlyCollection<string> GetIdsByPeer(string peerId) => _shares.GetCapabilityIds(peerId);
 
     /// <summary>Returns whether a capability is in the index.</summary>
     public bool Contains(string id) => _numbers.ContainsKey(id);
@@ -244,13 +244,13 @@ internal sealed partial class CapabilityIndex
     }
 
     /// <summary>Searches names, descriptions and tags with BM25 and returns the top hits, best first. Scores are positive and not normalized.</summary>
-    public IReadOnlyList<Scored> Lexical(string query)
+    public IReadOnlyList<Scored> SearchLexical(string query)
     {
         var words = MatrixTerms
-            .Words(Spaced(query))
+            .Tokenize(SplitIdentifiers(query))
             .Distinct(StringComparer.Ordinal)
-            .Where(_documents.ContainsKey)
-            .OrderBy(w => _documents[w])
+            .Where(_documentFrequencies.ContainsKey)
+            .OrderBy(w => _documentFrequencies[w])
             .ThenBy(w => w, StringComparer.Ordinal)
             .Take(MatrixTerms.MaxTerms)
             .ToList();
@@ -260,30 +260,30 @@ internal sealed partial class CapabilityIndex
         }
 
         var common = Math.Max(MaxMatches, Math.Min(MaxCommon, Count / CommonShare));
-        words = words[..Math.Max(1, words.FindIndex(w => _documents[w] > common) is >= 0 and var end ? end : words.Count)];
-        var (finding, matches) = (0, 0);
-        while (finding < words.Count && (finding == 0 || matches + _documents[words[finding]] <= MaxMatches))
+        words = words[..Math.Max(1, words.FindIndex(w => _documentFrequencies[w] > common) is >= 0 and var end ? end : words.Count)];
+        var (retrievalWordCount, matches) = (0, 0);
+        while (retrievalWordCount < words.Count && (retrievalWordCount == 0 || matches + _documentFrequencies[words[retrievalWordCount]] <= MaxMatches))
         {
-            matches += _documents[words[finding++]];
+            matches += _documentFrequencies[words[retrievalWordCount++]];
         }
 
-        var hits = Matches(words, finding);
-        while (hits.Count < MaxHits && finding < words.Count)
+        var hits = Matches(words, retrievalWordCount);
+        while (hits.Count < MaxHits && retrievalWordCount < words.Count)
         {
-            hits = Matches(words, ++finding);
+            hits = Matches(words, ++retrievalWordCount);
         }
 
         return hits;
     }
 
     /// <summary>Returns the capabilities with the most similar character n-grams, best first. Scores are cosine similarities.</summary>
-    public IReadOnlyList<Scored> Similar(string query)
+    public IReadOnlyList<Scored> SearchNGrams(string query)
     {
-        var wanted = CharVectors.Of(Spaced(query));
+        var queryVector = CharVectors.FromText(SplitIdentifiers(query));
         var best = new PriorityQueue<int, double>();
         for (var number = 0; number < _ids.Count; number++)
         {
-            var cosine = CharVectors.Cosine(wanted, VectorOf(number));
+            var cosine = CharVectors.Cosine(queryVector, GetVector(number));
             if (cosine < MinCosine || _ids[number] is null)
             {
                 continue;
@@ -309,16 +309,16 @@ internal sealed partial class CapabilityIndex
     }
 
     /// <summary>Splits the camelCase and snake_case identifiers in a string into separate words.</summary>
-    internal static string Spaced(string text) => Joint().Replace(text, " ");
+    internal static string SplitIdentifiers(string text) => IdentifierBoundary().Replace(text, " ");
 
     // Retrieves the capabilities that contain any of the leading words, and ranks them by all words.
-    private List<Scored> Matches(List<string> words, int finding)
+    private List<Scored> Matches(List<string> words, int retrievalWordCount)
     {
-        var (found, ranked) = (AnyOf(words.Take(finding)), AnyOf(words));
+        var (found, ranked) = (AnyOf(words.Take(retrievalWordCount)), AnyOf(words));
         var hits = new List<Scored>();
         using var reader = _store.Read(
             $"SELECT rowid, bm25(words) FROM words WHERE words MATCH $match ORDER BY rank LIMIT {MaxHits}",
-            ("$match", finding == words.Count ? ranked : $"({found}) AND ({ranked})")
+            ("$match", retrievalWordCount == words.Count ? ranked : $"({found}) AND ({ranked})")
         );
         while (reader.Read())
         {
@@ -336,7 +336,7 @@ internal sealed partial class CapabilityIndex
     private static bool HasSameTexts(Capability one, Capability other) =>
         one.Type == other.Type && one.Name == other.Name && one.Description == other.Description && one.Tags.SequenceEqual(other.Tags);
 
-    private static UInt128 DigestOf(Capability capability, string tags)
+    private static UInt128 ComputeDigest(Capability capability, string tags)
     {
         var (type, name, description) = (capability.Type, capability.Name, capability.Description);
         var text = $"{type.Length} {name.Length} {description.Length} {type}{name}{description}{tags}";
@@ -355,16 +355,16 @@ internal sealed partial class CapabilityIndex
         }
     }
 
-    private void Place(int number, string id, long expiresMs, ReadOnlySpan<sbyte> vector)
+    private void SetEntry(int number, string id, long expiresMs, ReadOnlySpan<sbyte> vector)
     {
         (_ids[number], _expires[number], _writtenExpires[number]) = (id, expiresMs, expiresMs);
         _numbers[id] = number;
         _shares.Add(id);
-        vector.CopyTo(VectorOf(number));
+        vector.CopyTo(GetVector(number));
     }
 
-    private Span<sbyte> VectorOf(int number) => _vectors.AsSpan(number * CharVectors.Dimensions, CharVectors.Dimensions);
+    private Span<sbyte> GetVector(int number) => _vectors.AsSpan(number * CharVectors.Dimensions, CharVectors.Dimensions);
 
     [GeneratedRegex("_|(?<=[a-z])(?=[A-Z])")]
-    private static partial Regex Joint();
+    private static partial Regex IdentifierBoundary();
 }

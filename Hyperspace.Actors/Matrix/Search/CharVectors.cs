@@ -14,16 +14,16 @@ internal static class CharVectors
     public const int Dimensions = 512;
 
     // Each n-gram is hashed to two components, so two n-grams rarely collide in both.
-    private const int Places = 2;
+    private const int HashesPerGram = 2;
 
     // The components of a unit vector are about ±1/√512. This factor spreads them over the byte range and clips only outliers.
     private const float Scale = 480;
 
     /// <summary>Returns the vector of a string, or a zero vector if the string has no words.</summary>
-    public static sbyte[] Of(string text)
+    public static sbyte[] FromText(string text)
     {
         var grams = new Dictionary<uint, int>();
-        foreach (var word in MatrixTerms.Words(text))
+        foreach (var word in MatrixTerms.Tokenize(text))
         {
             var whole = $"<{word}>";
             Count(grams, MatrixTerms.Hash(whole + "#"));
@@ -42,7 +42,7 @@ internal static class CharVectors
         {
             var weight = 1 + MathF.Log(times);
             var mixed = unchecked(gram * 0x9E3779B1u);
-            for (var place = 0; place < Places; place++)
+            for (var place = 0; place < HashesPerGram; place++)
             {
                 mixed = unchecked((mixed ^ (mixed >> 15)) * 0x85EBCA6Bu);
                 mixed ^= mixed >> 13;

@@ -21,21 +21,21 @@ internal sealed record Fusion
     ];
 
     /// <summary>The number of mixtures that need no embedder.</summary>
-    public const int Plain = 6;
+    public const int MixturesWithoutEmbedder = 6;
 
     /// <summary>The initial credit of the default mixtures. Another mixture must earn this much more from outcomes to be selected.</summary>
-    private const long Start = 20000;
+    private const long InitialCredit = 20000;
 
-    private const long FirstPlace = 1000;
+    private const long FirstRankCredit = 1000;
 
     // The credit for not ranking a failed capability first. The credit is small because another choice would only sometimes have succeeded.
-    private const long OtherThanBad = 100;
+    private const long AvoidedFailureCredit = 100;
 
     // All credits are halved after this many trials, so that the last few hundred outcomes dominate.
-    private const int Memory = 512;
+    private const int DecayInterval = 512;
 
     /// <summary>The state before any outcome has been evaluated.</summary>
-    public static readonly Fusion Untried = new(ImmutableArray.Create(new long[Mixtures.Length]).SetItem(3, Start).SetItem(Plain + Plain + 3, Start), 0);
+    public static readonly Fusion Initial = new(ImmutableArray.Create(new long[Mixtures.Length]).SetItem(3, InitialCredit).SetItem(MixturesWithoutEmbedder + MixturesWithoutEmbedder + 3, InitialCredit), 0);
 
     private Fusion(ImmutableArray<long> credits, int trials) => (Credits, Trials) = (credits, trials);
 
@@ -46,10 +46,10 @@ internal sealed record Fusion
     public int Trials { get; }
 
     /// <summary>Returns the mixture with the most credit. Ties go to the earlier mixture.</summary>
-    public Mixture Best(bool withEmbedder)
+    public Mixture GetBestMixture(bool withEmbedder)
     {
-        var best = withEmbedder ? Plain : 0;
-        for (var i = best + 1; i < (withEmbedder ? Mixtures.Length : Plain); i++)
+        var best = withEmbedder ? MixturesWithoutEmbedder : 0;
+        for (var i = best + 1; i < (withEmbedder ? Mixtures.Length : MixturesWithoutEmbedder); i++)
         {
             best = Credits[i] > Credits[best] ? i : best;
         }
@@ -64,15 +64,15 @@ internal sealed record Fusion
     /// <param name="good">Whether the capability was the right choice.</param>
     public Fusion With(IReadOnlyList<int> ranks, bool good)
     {
-        var halved = Trials + 1 >= Memory;
+        var halved = Trials + 1 >= DecayInterval;
         var credits = Credits.ToBuilder();
         for (var i = 0; i < credits.Count; i++)
         {
             credits[i] +=
                 i >= ranks.Count ? 0
-                : good ? (ranks[i] == 0 ? 0 : FirstPlace / ranks[i])
+                : good ? (ranks[i] == 0 ? 0 : FirstRankCredit / ranks[i])
                 : ranks[i] == 1 ? 0
-                : OtherThanBad;
+                : AvoidedFailureCredit;
             credits[i] /= halved ? 2 : 1;
         }
 
@@ -80,6 +80,6 @@ internal sealed record Fusion
     }
 
     /// <summary>Restores stored credits. Returns the initial state if they are invalid.</summary>
-    public static Fusion Of(IReadOnlyList<long> credits, int trials) =>
-        credits.Count == Mixtures.Length && credits.All(c => c >= 0) && trials is >= 0 and < Memory ? new Fusion([.. credits], trials) : Untried;
+    public static Fusion Restore(IReadOnlyList<long> credits, int trials) =>
+        credits.Count == Mixtures.Length && credits.All(c => c >= 0) && trials is >= 0 and < DecayInterval ? new Fusion([.. credits], trials) : Initial;
 }

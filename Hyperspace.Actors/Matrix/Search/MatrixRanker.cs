@@ -11,55 +11,55 @@ namespace Hyperspace.Actors.Matrix.Search;
 internal readonly record struct RankerScores(string Capability, double Lexical, double Similar, double Embedded, double Learned)
 {
     // N-grams add little when keywords match, but are the only signal when they do not.
-    private const double Words = 0.7;
+    private const double LexicalWeight = 0.7;
 
     /// <summary>The combined keyword and n-gram score of the capability's description, from 0 to 1.</summary>
-    public double Described => (Words * Lexical) + ((1 - Words) * Similar);
+    public double DescriptionScore => (LexicalWeight * Lexical) + ((1 - LexicalWeight) * Similar);
 
     /// <summary>Returns the weighted sum of all scores. The result is not normalized.</summary>
-    public double Mixed(Mixture mixture) => Described + (mixture.Embedded * Embedded) + (mixture.Learned * Learned);
+    public double Combine(Mixture mixture) => DescriptionScore + (mixture.Embedded * Embedded) + (mixture.Learned * Learned);
 }
 
 /// <summary>Ranks capabilities with all rankers, using hybrid retrieval over descriptions and re-ranking by usage outcomes.</summary>
 internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
 {
     // One success on the identical query scores 0.04 to 0.1 of the maximum outcome score, and should count as sufficient evidence.
-    private const double ProofOfUse = 12;
+    private const double OutcomeEvidenceScale = 12;
 
     // Embeddings of unrelated texts have a cosine above 0. A capability counts as similar only if it exceeds the baseline cosine by this fraction of the
     // remaining range.
     private const double ChanceSimilarity = 0.2;
 
     // The number of imaginary unrelated capabilities added to the baseline, so that the only known capability can still be a match.
-    private const int Far = 2;
+    private const int UnrelatedPseudoCount = 2;
 
     /// <summary>Returns the candidates from all rankers, in no particular order.</summary>
     /// <param name="query">The search query.</param>
     /// <param name="embedded">The embedder's hits with their cosines, best first, or an empty list without an embedder.</param>
-    public IReadOnlyList<RankerScores> Candidates(string query, IReadOnlyList<Scored> embedded) =>
+    public IReadOnlyList<RankerScores> GetCandidates(string query, IReadOnlyList<Scored> embedded) =>
         Join(
-            index.Lexical(query),
-            index.Similar(query),
+            index.SearchLexical(query),
+            index.SearchNGrams(query),
             embedded,
-            [.. learned.Rank(MatrixTerms.Of(CapabilityIndex.Spaced(query))).Where(s => index.Contains(s.Capability))]
+            [.. learned.Rank(MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query))).Where(s => index.Contains(s.Capability))]
         );
 
     /// <summary>Joins the rankers' results by capability.</summary>
     public static IReadOnlyList<RankerScores> Join(
         IReadOnlyList<Scored> lexical,
-        IReadOnlyList<Scored> alike,
+        IReadOnlyList<Scored> similar,
         IReadOnlyList<Scored> embedded,
         IReadOnlyList<Scored> learned
     )
     {
         var found = new Dictionary<string, RankerScores>(StringComparer.Ordinal);
-        Add(lexical, 1 / Most(lexical), (scores, score) => scores with { Lexical = score });
-        Add(alike, 1 / Most(alike), (scores, score) => scores with { Similar = score });
-        Add(embedded, 1 / Most(embedded), (scores, score) => scores with { Embedded = score });
+        Add(lexical, 1 / TopScore(lexical), (scores, score) => scores with { Lexical = score });
+        Add(similar, 1 / TopScore(similar), (scores, score) => scores with { Similar = score });
+        Add(embedded, 1 / TopScore(embedded), (scores, score) => scores with { Embedded = score });
         Add(learned, 1, (scores, score) => scores with { Learned = score });
         return [.. found.Values];
 
-        static double Most(IReadOnlyList<Scored> scored) => scored.Count > 0 && scored[0].Score > 0 ? scored[0].Score : 1;
+        static double TopScore(IReadOnlyList<Scored> scored) => scored.Count > 0 && scored[0].Score > 0 ? scored[0].Score : 1;
 
         void Add(IReadOnlyList<Scored> scored, double factor, Func<RankerScores, double, RankerScores> with)
         {
@@ -74,7 +74,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
     public static IReadOnlyList<RankerScores> Order(IReadOnlyList<RankerScores> candidates, Mixture mixture) =>
         [
             .. candidates
-                .Select(c => (Scores: c, Score: c.Mixed(mixture)))
+                .Select(c => (Scores: c, Score: c.Combine(mixture)))
                 .Where(c => c.Score > 0)
                 .OrderByDescending(c => c.Score)
                 .ThenBy(c => c.Scores.Capability, StringComparer.Ordinal)
@@ -85,21 +85,21 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
     /// Returns the 1-based rank that each mixture would give a capability, or 0 if it would not be ranked. The result is the input to
     /// <see cref="Fusion.With"/>.
     /// </summary>
-    public static IReadOnlyList<int> Ranks(IReadOnlyList<RankerScores> candidates, string capability, bool withEmbedder)
+    public static IReadOnlyList<int> GetRanks(IReadOnlyList<RankerScores> candidates, string capability, bool withEmbedder)
     {
-        var ranks = new int[withEmbedder ? Fusion.Mixtures.Length : Fusion.Plain];
-        foreach (var one in candidates.Where(c => c.Capability == capability))
+        var ranks = new int[withEmbedder ? Fusion.Mixtures.Length : Fusion.MixturesWithoutEmbedder];
+        foreach (var candidate in candidates.Where(c => c.Capability == capability))
         {
             for (var i = 0; i < ranks.Length; i++)
             {
                 var mixture = Fusion.Mixtures[i];
-                var score = one.Mixed(mixture);
+                var score = candidate.Combine(mixture);
                 ranks[i] =
                     score <= 0
                         ? 0
                         : 1
                             + candidates.Count(c =>
-                                c.Mixed(mixture) is var other && (other > score || (other == score && string.CompareOrdinal(c.Capability, capability) < 0))
+                                c.Combine(mixture) is var other && (other > score || (other == score && string.CompareOrdinal(c.Capability, capability) < 0))
                             );
             }
         }
@@ -110,8 +110,8 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
     /// <summary>Returns the best hits with their texts. Candidates that match only through coincidental n-gram overlap are excluded.</summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, Mixture mixture, IReadOnlyList<Scored> embedded)
     {
-        var ordered = Order(Candidates(query, embedded), mixture);
-        var (most, chance) = (MostOf(ordered, mixture), ChanceOf(embedded));
+        var ordered = Order(GetCandidates(query, embedded), mixture);
+        var (maxScore, baseline) = (GetMaxScore(ordered, mixture), GetSimilarityBaseline(embedded));
         var words = new QueryWords(query);
         var hits = new List<MatrixHit>();
         foreach (var scores in ordered)
@@ -126,12 +126,12 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
                 && (types.Count == 0 || types.Contains(capability.Type))
                 && (
                     scores.Lexical > 0
-                    || Proven(scores, mixture, chance) > 0
-                    || words.MetBy(capability.Name, capability.Tags, capability.Description).Any(met => met > 0)
+                    || GetEvidence(scores, mixture, baseline) > 0
+                    || words.Match(capability.Name, capability.Tags, capability.Description).Any(met => met > 0)
                 )
             )
             {
-                hits.Add(new MatrixHit(capability, Shown(scores.Mixed(mixture), most), Why(scores, mixture)));
+                hits.Add(new MatrixHit(capability, NormalizeScore(scores.Combine(mixture), maxScore), Explain(scores, mixture)));
             }
         }
 
@@ -141,39 +141,39 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
     /// <summary>Returns the scores of all hits, by capability id.</summary>
     public IReadOnlyDictionary<string, MatrixMessages.Match> Scores(string query, Mixture mixture, IReadOnlyList<Scored> embedded)
     {
-        var ordered = Order(Candidates(query, embedded), mixture);
-        var (most, chance) = (MostOf(ordered, mixture), ChanceOf(embedded));
+        var ordered = Order(GetCandidates(query, embedded), mixture);
+        var (maxScore, baseline) = (GetMaxScore(ordered, mixture), GetSimilarityBaseline(embedded));
         return ordered.ToDictionary(
             scores => scores.Capability,
-            scores => new MatrixMessages.Match(Shown(scores.Mixed(mixture), most), Proven(scores, mixture, chance)),
+            scores => new MatrixMessages.Match(NormalizeScore(scores.Combine(mixture), maxScore), GetEvidence(scores, mixture, baseline)),
             StringComparer.Ordinal
         );
     }
 
-    private static double Proven(RankerScores scores, Mixture mixture, (double Nearest, double Usual) chance)
+    private static double GetEvidence(RankerScores scores, Mixture mixture, (double Nearest, double Usual) baseline)
     {
-        var used = mixture.Learned > 0 ? scores.Learned * ProofOfUse : 0;
-        var nearer = chance.Usual < 1 ? ((scores.Embedded * chance.Nearest) - chance.Usual) / (1 - chance.Usual) : 0;
+        var used = mixture.Learned > 0 ? scores.Learned * OutcomeEvidenceScale : 0;
+        var nearer = baseline.Usual < 1 ? ((scores.Embedded * baseline.Nearest) - baseline.Usual) / (1 - baseline.Usual) : 0;
         return Math.Round(Math.Clamp(Math.Max(used, (nearer - ChanceSimilarity) / (1 - ChanceSimilarity)), 0, 1), 6);
     }
 
     /// <summary>Returns the cosine of the nearest capability and the baseline cosine between the query and unrelated texts.</summary>
-    private static (double Nearest, double Usual) ChanceOf(IReadOnlyList<Scored> embedded) =>
+    private static (double Nearest, double Usual) GetSimilarityBaseline(IReadOnlyList<Scored> embedded) =>
         embedded.Count == 0
             ? (0, 1)
-            : (embedded[0].Score, embedded.Count < CapabilityIndex.MaxHits ? embedded.Sum(s => s.Score) / (embedded.Count + Far) : embedded[^1].Score);
+            : (embedded[0].Score, embedded.Count < CapabilityIndex.MaxHits ? embedded.Sum(s => s.Score) / (embedded.Count + UnrelatedPseudoCount) : embedded[^1].Score);
 
     // A perfect description match scores 1. If outcomes raise the best hit above 1, all scores are rescaled so that it scores 1.
-    private static double MostOf(IReadOnlyList<RankerScores> ordered, Mixture mixture) => ordered.Count == 0 ? 1 : Math.Max(1, ordered[0].Mixed(mixture));
+    private static double GetMaxScore(IReadOnlyList<RankerScores> ordered, Mixture mixture) => ordered.Count == 0 ? 1 : Math.Max(1, ordered[0].Combine(mixture));
 
-    private static double Shown(double mixed, double most) => Math.Max(0.000001, Math.Round(mixed / most, 6));
+    private static double NormalizeScore(double mixed, double maxScore) => Math.Max(0.000001, Math.Round(mixed / maxScore, 6));
 
-    private static string Why(RankerScores scores, Mixture mixture)
+    private static string Explain(RankerScores scores, Mixture mixture)
     {
         List<string> reasons = [];
-        if (mixture.Learned * scores.Learned > scores.Described)
+        if (mixture.Learned * scores.Learned > scores.DescriptionScore)
         {
-            reasons.Add($"performed well on similar queries ({Share(scores.Learned)} of the maximum score)");
+            reasons.Add($"performed well on similar queries ({FormatPercent(scores.Learned)} of the maximum score)");
         }
         else if (scores.Learned > 0)
         {
@@ -182,7 +182,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
 
         if (scores.Lexical > 0)
         {
-            reasons.Add($"keywords match ({Share(scores.Lexical)} of the best hit)");
+            reasons.Add($"keywords match ({FormatPercent(scores.Lexical)} of the best hit)");
         }
 
         if (scores.Similar > 0 && scores.Lexical == 0)
@@ -192,7 +192,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
 
         if (scores.Embedded > 0)
         {
-            reasons.Add($"semantically similar ({Share(scores.Embedded)} of the nearest hit)");
+            reasons.Add($"semantically similar ({FormatPercent(scores.Embedded)} of the nearest hit)");
         }
 
         if (scores.Learned < 0)
@@ -204,6 +204,6 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         return text.Length == 0 ? "Matches the query." : char.ToUpperInvariant(text[0]) + text[1..] + ".";
     }
 
-    private static string Share(double score) =>
+    private static string FormatPercent(double score) =>
         ((int)Math.Round(Math.Clamp(score, 0, 1) * 100)).ToString(System.Globalization.CultureInfo.InvariantCulture) + " %";
 }

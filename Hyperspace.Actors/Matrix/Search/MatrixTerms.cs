@@ -13,7 +13,7 @@ internal static class MatrixTerms
     /// <summary>The maximum number of distinct terms extracted from a string. Later terms are ignored.</summary>
     public const int MaxTerms = 64;
 
-    private const int MaxWord = 32;
+    private const int MaxWordLength = 32;
 
     private static readonly FrozenSet<string> Stopwords = FrozenSet.ToFrozenSet(
         [
@@ -88,10 +88,10 @@ internal static class MatrixTerms
     );
 
     /// <summary>Returns the distinct terms of a string, in ascending order.</summary>
-    public static uint[] Of(string text)
+    public static uint[] FromText(string text)
     {
         var found = new HashSet<uint>();
-        foreach (var word in Words(text))
+        foreach (var word in Tokenize(text))
         {
             found.Add(Hash(word));
             if (found.Count == MaxTerms)
@@ -106,14 +106,14 @@ internal static class MatrixTerms
     }
 
     /// <summary>Returns the words of a string in order. Words are lowercased, truncated to 32 characters and stemmed, and stop words are removed.</summary>
-    public static IEnumerable<string> Words(string text)
+    public static IEnumerable<string> Tokenize(string text)
     {
         var word = new StringBuilder();
         for (var i = 0; i <= text.Length; i++)
         {
             if (i < text.Length && char.IsLetterOrDigit(text[i]))
             {
-                if (word.Length < MaxWord)
+                if (word.Length < MaxWordLength)
                 {
                     word.Append(char.ToLowerInvariant(text[i]));
                 }
@@ -144,11 +144,11 @@ internal static class MatrixTerms
                 when word.EndsWith("ses", StringComparison.Ordinal)
                     || word.EndsWith("xes", StringComparison.Ordinal)
                     || word.EndsWith("hes", StringComparison.Ordinal) => word[..^2],
-            { Length: > 3 } when word[^1] == 's' && word[^2] is not ('s' or 'u' or 'i') => Silent(word[..^1]),
-            _ => Silent(word),
+            { Length: > 3 } when word[^1] == 's' && word[^2] is not ('s' or 'u' or 'i') => TrimSilentE(word[..^1]),
+            _ => TrimSilentE(word),
         };
 
     private static string Undouble(string word) => word.Length > 3 && word[^1] == word[^2] && word[^1] is not ('l' or 's' or 'z') ? word[..^1] : word;
 
-    private static string Silent(string word) => word.Length > 4 && word[^1] == 'e' ? word[..^1] : word;
+    private static string TrimSilentE(string word) => word.Length > 4 && word[^1] == 'e' ? word[..^1] : word;
 }

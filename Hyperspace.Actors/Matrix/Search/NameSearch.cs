@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Matrix.Search;
 public static class NameSearch
 {
     /// <summary>Returns how well a name matches a query, from 0 (no match) to 1 (exact match).</summary>
-    public static double ScoreOf(string query, string name)
+    public static double Score(string query, string name)
     {
         if (query.Trim().Equals(name, StringComparison.OrdinalIgnoreCase))
         {
@@ -13,6 +13,6 @@ public static class NameSearch
 
         // Score the fraction of the name's words that occur in the query, because a name is short while a query may be a whole sentence.
         var words = new QueryWords(name);
-        return words.Count == 0 ? 0 : words.MetBy(query, [], "").Sum() / words.Count;
+        return words.Count == 0 ? 0 : words.Match(query, [], "").Sum() / words.Count;
     }
 }

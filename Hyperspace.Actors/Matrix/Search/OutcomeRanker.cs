@@ -18,27 +18,27 @@ internal sealed class OutcomeRanker
     /// The maximum number of outcomes per capability that count in full. The cap applies to each remote author and to all remote authors combined, so that a
     /// thousand votes from one identity, or from ten, do not count as a thousand peers.
     /// </summary>
-    public const int FullOutcomes = 64;
+    public const int MaxFullWeightOutcomes = 64;
 
     /// <summary>The weight of a failure relative to a success.</summary>
-    private const double Negative = 0.25;
+    private const double FailureWeight = 0.25;
 
     /// <summary>A constant added to the length of every sum vector, so that a capability with few outcomes scores low.</summary>
-    private const double Doubt = 24;
+    private const double LengthSmoothing = 24;
 
     /// <summary>
     /// The number of imaginary outcomes for unrelated queries. These prevent words from becoming stop words while all outcomes concern the same topic.
     /// </summary>
-    private const double Others = 32;
+    private const double UnrelatedPseudoCount = 32;
 
     // Beyond this many outcomes, an author counts progressively less toward term rarity, so that no single author can create a stop word.
-    private const int FullForRarity = 64;
+    private const int MaxOutcomesForRarity = 64;
 
     private const long Unit = 1 << 16;
 
     private readonly MatrixModel _model;
-    private readonly string _self;
-    private readonly Dictionary<string, CapabilityWeight> _authors = new(StringComparer.Ordinal);
+    private readonly string _localPeerId;
+    private readonly Dictionary<string, AuthorWeight> _authors = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Cell> _cells = new(StringComparer.Ordinal);
     private readonly Dictionary<uint, Posting> _postings = [];
     private Func<string, double> _weightOf;
@@ -50,30 +50,30 @@ internal sealed class OutcomeRanker
     /// <param name="weightOf">Returns the weight of a remote author, from 0 to 1.</param>
     public OutcomeRanker(MatrixModel model, string self, Func<string, double> weightOf)
     {
-        (_model, _self, _weightOf) = (model, self, weightOf);
+        (_model, _localPeerId, _weightOf) = (model, self, weightOf);
         foreach (var author in model.Authors)
         {
-            var standing = Of(author);
-            standing.Outcomes = model.OutcomesOf(author);
-            standing.Shift = ShiftOf(standing.Outcomes);
-            Count(author, standing, standing.Weight);
+            var authorWeight = GetOrAddAuthor(author);
+            authorWeight.Outcomes = model.GetOutcomeCount(author);
+            authorWeight.UpdateShift = GetShift(authorWeight.Outcomes);
+            AddAuthorSums(author, authorWeight, authorWeight.Weight);
         }
 
-        model.Changed += Follow;
+        model.Changed += OnSumsChanged;
     }
 
     /// <summary>Applies new author weights. The cost is proportional to the size of the sums of the authors whose weight changed.</summary>
-    public void Weigh(Func<string, double> weightOf)
+    public void UpdateWeights(Func<string, double> weightOf)
     {
         _weightOf = weightOf;
         foreach (var author in _model.Authors)
         {
-            var (standing, weight) = (Of(author), Fixed(author));
-            if (standing.Weight != weight)
+            var (authorWeight, weight) = (GetOrAddAuthor(author), GetQuantizedWeight(author));
+            if (authorWeight.Weight != weight)
             {
-                Count(author, standing, -standing.Weight);
-                Count(author, standing, weight);
-                standing.Weight = weight;
+                AddAuthorSums(author, authorWeight, -authorWeight.Weight);
+                AddAuthorSums(author, authorWeight, weight);
+                authorWeight.Weight = weight;
             }
         }
     }
@@ -97,10 +97,10 @@ internal sealed class OutcomeRanker
 
             foreach (var (cell, counts) in posting.Cells)
             {
-                var counted = cell.Counted(term, counts);
-                var good = Math.Sqrt(counted.Good) / (cell.GoodLength + Doubt);
-                var bad = Math.Sqrt(counted.Bad) / (cell.BadLength + Doubt);
-                scores[cell] = scores.GetValueOrDefault(cell) + (rarity * (good - (Negative * bad)));
+                var counted = cell.GetEffectiveCount(term, counts);
+                var good = Math.Sqrt(counted.Good) / (cell.GoodLength + LengthSmoothing);
+                var bad = Math.Sqrt(counted.Bad) / (cell.BadLength + LengthSmoothing);
+                scores[cell] = scores.GetValueOrDefault(cell) + (rarity * (good - (FailureWeight * bad)));
             }
         }
 
@@ -119,18 +119,18 @@ internal sealed class OutcomeRanker
     public double Rarity(uint term)
     {
         var with = _postings.TryGetValue(term, out var posting) ? posting.Total / (double)Unit : 0;
-        var rarity = Math.Log(1 + ((Others + Math.Max(0, (_outcomes / (double)Unit) - with) + 0.5) / (with + 0.5)));
+        var rarity = Math.Log(1 + ((UnrelatedPseudoCount + Math.Max(0, (_outcomes / (double)Unit) - with) + 0.5) / (with + 0.5)));
         return rarity * rarity;
     }
 
-    private void Follow(SumsChange change)
+    private void OnSumsChanged(SumsChange change)
     {
-        var standing = Of(change.Author);
-        Add(change.Author, change.Capability, change.Before, -standing.Weight, standing.Shift);
-        standing.Outcomes += change.After.Outcomes - change.Before.Outcomes;
-        Shift(change.Author, standing, change.Capability);
-        Add(change.Author, change.Capability, change.After, standing.Weight, standing.Shift);
-        if (standing.Outcomes == 0)
+        var authorWeight = GetOrAddAuthor(change.Author);
+        Add(change.Author, change.Capability, change.Before, -authorWeight.Weight, authorWeight.UpdateShift);
+        authorWeight.Outcomes += change.After.Outcomes - change.Before.Outcomes;
+        UpdateShift(change.Author, authorWeight, change.Capability);
+        Add(change.Author, change.Capability, change.After, authorWeight.Weight, authorWeight.UpdateShift);
+        if (authorWeight.Outcomes == 0)
         {
             _authors.Remove(change.Author);
         }
@@ -139,45 +139,45 @@ internal sealed class OutcomeRanker
     /// <summary>
     /// Recounts an author's other capabilities when the author's outcome count has doubled or halved. Does nothing while the author is being removed.
     /// </summary>
-    private void Shift(string author, CapabilityWeight standing, string but)
+    private void UpdateShift(string author, AuthorWeight authorWeight, string excludedCapability)
     {
-        var shift = ShiftOf(standing.Outcomes);
-        if (shift == standing.Shift || _model.Of(author) is not { Count: > 0 } all || IsSelf(author))
+        var shift = GetShift(authorWeight.Outcomes);
+        if (shift == authorWeight.UpdateShift || _model.GetSums(author) is not { Count: > 0 } all || IsSelf(author))
         {
             return;
         }
 
-        foreach (var (capability, sums) in all.Where(s => s.Key != but))
+        foreach (var (capability, sums) in all.Where(s => s.Key != excludedCapability))
         {
-            Add(author, capability, sums, -standing.Weight, standing.Shift);
-            Add(author, capability, sums, standing.Weight, shift);
+            Add(author, capability, sums, -authorWeight.Weight, authorWeight.UpdateShift);
+            Add(author, capability, sums, authorWeight.Weight, shift);
         }
 
-        standing.Shift = shift;
+        authorWeight.UpdateShift = shift;
     }
 
-    private static int ShiftOf(ulong outcomes) => Math.Max(0, BitOperations.Log2(Math.Max(1, outcomes)) - BitOperations.Log2(FullForRarity) + 1);
+    private static int GetShift(ulong outcomes) => Math.Max(0, BitOperations.Log2(Math.Max(1, outcomes)) - BitOperations.Log2(MaxOutcomesForRarity) + 1);
 
-    private CapabilityWeight Of(string author)
+    private AuthorWeight GetOrAddAuthor(string author)
     {
-        if (!_authors.TryGetValue(author, out var standing))
+        if (!_authors.TryGetValue(author, out var authorWeight))
         {
-            _authors.Add(author, standing = new CapabilityWeight { Weight = Fixed(author) });
+            _authors.Add(author, authorWeight = new AuthorWeight { Weight = GetQuantizedWeight(author) });
         }
 
-        return standing;
+        return authorWeight;
     }
 
-    private bool IsSelf(string author) => author == _self || author.Length == 0;
+    private bool IsSelf(string author) => author == _localPeerId || author.Length == 0;
 
     // Quantize to 256 steps, so that a tiny weight change does not trigger a recount.
-    private long Fixed(string author) => IsSelf(author) ? 256 : (long)(Math.Clamp(_weightOf(author), 0, 1) * 256);
+    private long GetQuantizedWeight(string author) => IsSelf(author) ? 256 : (long)(Math.Clamp(_weightOf(author), 0, 1) * 256);
 
-    private void Count(string author, CapabilityWeight standing, long weight)
+    private void AddAuthorSums(string author, AuthorWeight authorWeight, long weight)
     {
-        foreach (var (capability, sums) in _model.Of(author))
+        foreach (var (capability, sums) in _model.GetSums(author))
         {
-            Add(author, capability, sums, weight, standing.Shift);
+            Add(author, capability, sums, weight, authorWeight.UpdateShift);
         }
     }
 
@@ -189,7 +189,7 @@ internal sealed class OutcomeRanker
         }
 
         var (outcomes, isSelf) = ((long)sums.Outcomes, IsSelf(author));
-        var counted = isSelf ? outcomes : Math.Min(outcomes, FullOutcomes);
+        var counted = isSelf ? outcomes : Math.Min(outcomes, MaxFullWeightOutcomes);
         var each = Math.Abs(weight) * (Unit / 256) * counted / outcomes;
         var forRarity = (isSelf ? each : each >> shift) * Math.Sign(weight);
         each *= Math.Sign(weight);
@@ -203,7 +203,7 @@ internal sealed class OutcomeRanker
         for (var i = 0; i < sums.Terms.Length; i++)
         {
             var (good, bad) = (each * sums.GoodCounts[i], each * sums.BadCounts[i]);
-            Post(sums.Terms[i], cell, good, bad, forRarity * ((long)sums.GoodCounts[i] + sums.BadCounts[i]));
+            UpdatePosting(sums.Terms[i], cell, good, bad, forRarity * ((long)sums.GoodCounts[i] + sums.BadCounts[i]));
             cell.Add(sums.Terms[i], good, bad, isSelf);
         }
 
@@ -213,7 +213,7 @@ internal sealed class OutcomeRanker
         }
     }
 
-    private void Post(uint term, Cell cell, long good, long bad, long forRarity)
+    private void UpdatePosting(uint term, Cell cell, long good, long bad, long forRarity)
     {
         if (!_postings.TryGetValue(term, out var posting))
         {
@@ -238,7 +238,7 @@ internal sealed class OutcomeRanker
         }
     }
 
-    private sealed class CapabilityWeight
+    private sealed class AuthorWeight
     {
         /// <summary>The author's weight, in units of 1/256.</summary>
         public long Weight { get; set; }
@@ -246,35 +246,35 @@ internal sealed class OutcomeRanker
         public ulong Outcomes { get; set; }
 
         /// <summary>The number of times that each outcome's contribution to term rarity is halved.</summary>
-        public int Shift { get; set; }
+        public int UpdateShift { get; set; }
     }
 
     private sealed class Cell(string capability)
     {
-        private readonly Dictionary<uint, (long Good, long Bad)> _own = [];
+        private readonly Dictionary<uint, (long Good, long Bad)> _localCounts = [];
         private (long Good, long Bad) _all;
-        private (long Good, long Bad) _ofSelf;
+        private (long Good, long Bad) _localTotals;
         private long _outcomesOfOthers;
 
         public string Capability { get; } = capability;
 
         /// <summary>The length of the vector of square roots of the success counts.</summary>
-        public double GoodLength => Math.Sqrt(Counted(_all.Good, _ofSelf.Good));
+        public double GoodLength => Math.Sqrt(GetEffectiveCount(_all.Good, _localTotals.Good));
 
         /// <summary>The length of the vector of square roots of the failure counts.</summary>
-        public double BadLength => Math.Sqrt(Counted(_all.Bad, _ofSelf.Bad));
+        public double BadLength => Math.Sqrt(GetEffectiveCount(_all.Bad, _localTotals.Bad));
 
         public bool IsEmpty => _all is { Good: 0, Bad: 0 } && _outcomesOfOthers == 0;
 
-        private double ShareOfOthers => _outcomesOfOthers > FullOutcomes * Unit ? FullOutcomes * (double)Unit / _outcomesOfOthers : 1;
+        private double ShareOfOthers => _outcomesOfOthers > MaxFullWeightOutcomes * Unit ? MaxFullWeightOutcomes * (double)Unit / _outcomesOfOthers : 1;
 
         /// <summary>
-        /// Returns a term's effective counts. Local outcomes count in full, and all remote outcomes combined are capped at <see cref="FullOutcomes"/>.
+        /// Returns a term's effective counts. Local outcomes count in full, and all remote outcomes combined are capped at <see cref="MaxFullWeightOutcomes"/>.
         /// </summary>
-        public (double Good, double Bad) Counted(uint term, (long Good, long Bad) all)
+        public (double Good, double Bad) GetEffectiveCount(uint term, (long Good, long Bad) all)
         {
-            var own = _own.GetValueOrDefault(term);
-            return (Counted(all.Good, own.Good), Counted(all.Bad, own.Bad));
+            var local = _localCounts.GetValueOrDefault(term);
+            return (GetEffectiveCount(all.Good, local.Good), GetEffectiveCount(all.Bad, local.Bad));
         }
 
         public void AddOutcomes(long outcomes, bool isSelf) => _outcomesOfOthers += isSelf ? 0 : outcomes;
@@ -287,20 +287,20 @@ internal sealed class OutcomeRanker
                 return;
             }
 
-            _ofSelf = (_ofSelf.Good + good, _ofSelf.Bad + bad);
-            var own = _own.GetValueOrDefault(term);
-            own = (own.Good + good, own.Bad + bad);
-            if (own is { Good: 0, Bad: 0 })
+            _localTotals = (_localTotals.Good + good, _localTotals.Bad + bad);
+            var local = _localCounts.GetValueOrDefault(term);
+            local = (local.Good + good, local.Bad + bad);
+            if (local is { Good: 0, Bad: 0 })
             {
-                _own.Remove(term);
+                _localCounts.Remove(term);
             }
             else
             {
-                _own[term] = own;
+                _localCounts[term] = local;
             }
         }
 
-        private double Counted(long all, long own) => (own + (ShareOfOthers * (all - own))) / Unit;
+        private double GetEffectiveCount(long all, long local) => (local + (ShareOfOthers * (all - local))) / Unit;
     }
 
     private sealed class Posting

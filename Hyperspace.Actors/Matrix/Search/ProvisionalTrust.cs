@@ -10,9 +10,9 @@ internal static class ProvisionalTrust
     /// <param name="authors">All authors.</param>
     /// <param name="weightOf">Returns an author's local weight, whether provisional or earned.</param>
     /// <param name="earnedBy">Returns the earned part of an author's weight.</param>
-    public static Func<string, double> Shared(IEnumerable<string> authors, Func<string, double> weightOf, Func<string, double> earnedBy)
+    public static Func<string, double> CreateWeightFunction(IEnumerable<string> authors, Func<string, double> weightOf, Func<string, double> earnedBy)
     {
-        var lent = Math.Max(1, authors.Count(a => earnedBy(a) == 0 && weightOf(a) > 0));
-        return author => earnedBy(author) is > 0 and var earned ? earned : weightOf(author) / lent;
+        var unconfirmedCount = Math.Max(1, authors.Count(a => earnedBy(a) == 0 && weightOf(a) > 0));
+        return author => earnedBy(author) is > 0 and var earned ? earned : weightOf(author) / unconfirmedCount;
     }
 }

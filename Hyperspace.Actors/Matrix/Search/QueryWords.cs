@@ -6,35 +6,35 @@ namespace Hyperspace.Actors.Matrix.Search;
 /// </summary>
 internal sealed class QueryWords(string query)
 {
-    private const double InName = 0.9;
-    private const double InDescription = 0.7;
+    private const double NameWeight = 0.9;
+    private const double DescriptionWeight = 0.7;
 
     // The discount for fuzzy matches: typos, and inflections or compounds that the stemmer misses.
-    private const double Alike = 0.7;
-    private const int ShortestStem = 4;
-    private const double StemShare = 0.6;
-    private const int ShortestWithSlip = 5;
+    private const double FuzzyMatchFactor = 0.7;
+    private const int MinStemLength = 4;
+    private const double MinStemFraction = 0.6;
+    private const int MinTypoWordLength = 5;
 
     // Scripts from this code point on are written without spaces, so one token is a whole phrase.
     private const char FirstUnspaced = '\u2E80';
 
-    private readonly string[] _words = [.. Of(query).Distinct(StringComparer.Ordinal).Take(MatrixTerms.MaxTerms)];
+    private readonly string[] _words = [.. Tokenize(query).Distinct(StringComparer.Ordinal).Take(MatrixTerms.MaxTerms)];
 
     /// <summary>The number of distinct words in the query.</summary>
     public int Count => _words.Length;
 
     /// <summary>Returns a score for each query word, from 0 (not in the capability's texts) to 0.9 (in its name or a tag).</summary>
-    public double[] MetBy(string name, IEnumerable<string> tags, string description)
+    public double[] Match(string name, IEnumerable<string> tags, string description)
     {
-        var met = new double[_words.Length];
-        Meet(met, name, InName);
-        Meet(met, string.Join(' ', tags), InName);
-        Meet(met, description, InDescription);
-        return met;
+        var scores = new double[_words.Length];
+        MatchText(scores, name, NameWeight);
+        MatchText(scores, string.Join(' ', tags), NameWeight);
+        MatchText(scores, description, DescriptionWeight);
+        return scores;
     }
 
     /// <summary>Returns whether two words share a long prefix or differ by one typo.</summary>
-    internal static bool AreAlike(string a, string b)
+    internal static bool AreSimilar(string a, string b)
     {
         if (a[0] >= FirstUnspaced && b[0] >= FirstUnspaced)
         {
@@ -43,12 +43,12 @@ internal sealed class QueryWords(string query)
 
         var (shorter, longer) = a.Length < b.Length ? (a.Length, b.Length) : (b.Length, a.Length);
         var common = a.AsSpan().CommonPrefixLength(b);
-        if (common >= ShortestStem && common >= StemShare * longer)
+        if (common >= MinStemLength && common >= MinStemFraction * longer)
         {
             return true;
         }
 
-        if (common == 0 || longer < ShortestWithSlip || longer - shorter > 1)
+        if (common == 0 || longer < MinTypoWordLength || longer - shorter > 1)
         {
             return false;
         }
@@ -63,17 +63,17 @@ internal sealed class QueryWords(string query)
         return longer - common - end <= 1 || (a.Length == b.Length && longer - common - end == 2 && a[common] == b[common + 1] && a[common + 1] == b[common]);
     }
 
-    private static IEnumerable<string> Of(string text) => MatrixTerms.Words(CapabilityIndex.Spaced(text));
+    private static IEnumerable<string> Tokenize(string text) => MatrixTerms.Tokenize(CapabilityIndex.SplitIdentifiers(text));
 
-    private void Meet(double[] met, string text, double weight)
+    private void MatchText(double[] scores, string text, double weight)
     {
-        foreach (var word in Of(text))
+        foreach (var word in Tokenize(text))
         {
             for (var i = 0; i < _words.Length; i++)
             {
-                if (met[i] < weight && (_words[i] == word || (met[i] < weight * Alike && AreAlike(_words[i], word))))
+                if (scores[i] < weight && (_words[i] == word || (scores[i] < weight * FuzzyMatchFactor && AreSimilar(_words[i], word))))
                 {
-                    met[i] = _words[i] == word ? weight : weight * Alike;
+                    scores[i] = _words[i] == word ? weight : weight * FuzzyMatchFactor;
                 }
             }
         }

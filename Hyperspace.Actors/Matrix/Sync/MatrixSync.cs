@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Matrix.Sync;
 internal static class MatrixSync
 {
     /// <summary>The maximum number of authors in one request.</summary>
-    public const int PageAuthors = 512;
+    public const int MaxAuthorsPerRequest = 512;
 
     /// <summary>The maximum number of keys in one reply, and of envelopes in one request.</summary>
     public const int MaxKeys = 16384;
@@ -19,9 +19,9 @@ internal static class MatrixSync
     private const int MaxReplyBytes = 384 * 1024;
 
     /// <summary>Splits the digests of all authors into requests. Returns at least one request.</summary>
-    public static IReadOnlyList<MatrixSyncRequest> Requests(MatrixProofs proofs)
+    public static IReadOnlyList<MatrixSyncRequest> CreateRequests(MatrixProofs proofs)
     {
-        var chunks = proofs.Digests.Chunk(PageAuthors).ToList();
+        var chunks = proofs.Digests.Chunk(MaxAuthorsPerRequest).ToList();
         return chunks.Count == 0
             ? [new MatrixSyncRequest()]
             :
@@ -42,22 +42,22 @@ internal static class MatrixSync
     /// <param name="state">The local state, which must have no uncommitted changes.</param>
     /// <param name="request">The other peer's request.</param>
     /// <param name="random">The random source that samples keys when they do not all fit in one reply.</param>
-    public static MatrixSyncReply Answer(MatrixState state, MatrixSyncRequest request, Random random)
+    public static MatrixSyncReply CreateReply(MatrixState state, MatrixSyncRequest request, Random random)
     {
         var reply = new MatrixSyncReply();
-        reply.Envelopes.AddRange(state.EnvelopesOf(request.Wanted.Take(MaxKeys), MaxReplyBytes).Select(e => UnsafeByteOperations.UnsafeWrap(e)));
+        reply.Envelopes.AddRange(state.GetEnvelopes(request.Wanted.Take(MaxKeys), MaxReplyBytes).Select(e => UnsafeByteOperations.UnsafeWrap(e)));
         if (request.Wanted.Count == 0)
         {
-            var theirs = request
-                .Authors.Take(PageAuthors)
+            var remoteDigests = request
+                .Authors.Take(MaxAuthorsPerRequest)
                 .GroupBy(a => a.Author, StringComparer.Ordinal)
                 .ToDictionary(g => g.Key, g => g.First().Digest, StringComparer.Ordinal);
             var differing = state.Proofs.Digests.Where(a =>
                 string.CompareOrdinal(a.Author, request.After) > 0
                 && (request.To.Length == 0 || string.CompareOrdinal(a.Author, request.To) <= 0)
-                && theirs.GetValueOrDefault(a.Author) != a.Digest
+                && remoteDigests.GetValueOrDefault(a.Author) != a.Digest
             );
-            reply.Keys.AddRange(KeyShares.Of([.. differing.Select(a => state.Proofs.KeysOf(a.Author))], MaxKeys, random));
+            reply.Keys.AddRange(SyncKeyAllocator.Allocate([.. differing.Select(a => state.Proofs.GetKeys(a.Author))], MaxKeys, random));
         }
 
         return reply;

@@ -20,9 +20,9 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
 {
     // An upper bound: a peer's new envelopes always fit in fewer replies than this.
     private const int MaxRounds = 1024;
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan IntervalWithNews = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan IntervalWithoutNews = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ActiveSyncInterval = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan IdleSyncInterval = TimeSpan.FromSeconds(30);
 
     private readonly IActorRef _matrix;
     private readonly MatrixServices _services;
@@ -30,14 +30,14 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private IDisposable? _observation;
-    private bool _hasNews;
+    private bool _hasChanges;
 
     public MatrixSyncActor(IActorRef matrix, MatrixServices services)
     {
         (_matrix, _services) = (matrix, services);
-        Receive<NeighbourConnected>(connected => SyncWith(connected.Peer));
-        Receive<SyncDue>(_ => SyncWithRandomNeighbour());
-        Receive<MatrixSyncMessages.Merged>(merged => _hasNews |= merged.HasNews);
+        Receive<NeighborConnected>(connected => SyncWith(connected.Peer));
+        Receive<SyncDue>(_ => SyncWithRandomNeighbor());
+        Receive<MatrixSyncMessages.Merged>(merged => _hasChanges |= merged.HasChanges);
         Receive<SyncEnded>(OnSyncEnded);
     }
 
@@ -51,7 +51,7 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
             SyncWith(peer);
         }
 
-        Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, IntervalWithNews);
+        Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, ActiveSyncInterval);
     }
 
     protected override void PostStop()
@@ -61,11 +61,11 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
         _stopping.Dispose();
     }
 
-    private void SyncWithRandomNeighbour()
+    private void SyncWithRandomNeighbor()
     {
         var peers = _services.Network.ConnectedPeers.ToList();
-        Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, _hasNews || peers.Count == 0 ? IntervalWithNews : IntervalWithoutNews);
-        _hasNews = false;
+        Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, _hasChanges || peers.Count == 0 ? ActiveSyncInterval : IdleSyncInterval);
+        _hasChanges = false;
         if (peers.Count > 0)
         {
             SyncWith(peers[_services.Random.Next(peers.Count)]);
@@ -100,13 +100,13 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
     // Runs outside the actor, because RPC calls and signature checks are the slow part.
     private async Task SyncAsync(PeerId peer, IActorRef self, CancellationToken cancellationToken)
     {
-        var digests = await _matrix.Ask<MatrixSyncMessages.Digests>(new MatrixSyncMessages.GetDigests(), Deadline, cancellationToken).ConfigureAwait(false);
+        var digests = await _matrix.Ask<MatrixSyncMessages.Digests>(new MatrixSyncMessages.GetDigests(), RequestTimeout, cancellationToken).ConfigureAwait(false);
         foreach (var request in digests.Requests)
         {
             var offered = (await CallAsync(peer, request, cancellationToken).ConfigureAwait(false)).Keys;
             var missing = (
                 await _matrix
-                    .Ask<MatrixSyncMessages.Missing>(new MatrixSyncMessages.FindMissing([.. offered.Take(MatrixSync.MaxKeys)]), Deadline, cancellationToken)
+                    .Ask<MatrixSyncMessages.Missing>(new MatrixSyncMessages.FindMissing([.. offered.Take(MatrixSync.MaxKeys)]), RequestTimeout, cancellationToken)
                     .ConfigureAwait(false)
             ).Keys.ToHashSet();
             for (var round = 0; missing.Count > 0 && round < MaxRounds; round++)
@@ -116,7 +116,7 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
                 var opened = reply
                     .Envelopes.Select(e => SignedEnvelope.Open(e.Memory, now, out _))
                     .OfType<SignedEnvelope>()
-                    .Where(e => missing.Remove(MatrixProofs.KeyOf(e)))
+                    .Where(e => missing.Remove(MatrixProofs.GetKey(e)))
                     .ToList();
                 if (opened.Count == 0)
                 {
@@ -130,11 +130,11 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
 
     private async Task<MatrixSyncReply> CallAsync(PeerId peer, MatrixSyncRequest request, CancellationToken cancellationToken)
     {
-        var bytes = await _services.Rpc.CallUnaryAsync(peer, RpcMethods.MatrixSync, request.ToByteArray(), Deadline, cancellationToken).ConfigureAwait(false);
+        var bytes = await _services.Rpc.CallUnaryAsync(peer, RpcMethods.MatrixSync, request.ToByteArray(), RequestTimeout, cancellationToken).ConfigureAwait(false);
         return MatrixSyncReply.Parser.ParseFrom(bytes.Span);
     }
 
-    private sealed record NeighbourConnected(PeerId Peer);
+    private sealed record NeighborConnected(PeerId Peer);
 
     private sealed record SyncEnded(PeerId Peer, string? Failure);
 
@@ -145,7 +145,7 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
 
     private sealed class Observer(IActorRef actor) : ISwitchObserver
     {
-        public void PeerIdentified(PeerRecord peer) => actor.Tell(new NeighbourConnected(peer.Peer));
+        public void PeerIdentified(PeerRecord peer) => actor.Tell(new NeighborConnected(peer.Peer));
 
         public void PeerDisconnected(PeerId peer) { }
     }

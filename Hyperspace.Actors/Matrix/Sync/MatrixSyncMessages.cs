@@ -23,6 +23,6 @@ internal static class MatrixSyncMessages
     public sealed record Merge(IReadOnlyList<(SignedEnvelope Envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> Delta)> Deltas);
 
     /// <summary>Confirms that deltas were merged.</summary>
-    /// <param name="HasNews">Whether the deltas contained new data.</param>
-    public sealed record Merged(bool HasNews);
+    /// <param name="HasChanges">Whether the deltas contained new data.</param>
+    public sealed record Merged(bool HasChanges);
 }

@@ -100,7 +100,7 @@ internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilit
                 : telling > 0 ? Math.Min(1, hits.Zip(rarity, (h, r) => h * r).Sum() / telling)
                 : 0;
             var match = matrix?.GetValueOrDefault(tool.Id.Value) ?? default;
-            return (tool, Math.Max(said, match.Proven), match.Score);
+            return (tool, Math.Max(said, match.Evidence), match.Score);
         });
     }
 
@@ -108,7 +108,7 @@ internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilit
     {
         if (!_met.TryGetValue(tool, out var met))
         {
-            _met.Add(tool, met = _words.MetBy(tool.Name, tool.Capabilities, tool.Description));
+            _met.Add(tool, met = _words.Match(tool.Name, tool.Capabilities, tool.Description));
         }
 
         return met;

@@ -139,7 +139,7 @@ internal static class LearningMethods
                     t.Name,
                     localTopics.Contains(t.Topic),
                     remoteTopics.GetValueOrDefault(t.Topic),
-                    request.Query is { } query ? Math.Round(NameSearch.ScoreOf(query, t.Name), 3) : 1
+                    request.Query is { } query ? Math.Round(NameSearch.Score(query, t.Name), 3) : 1
                 ))
                 .Where(t => t.Score > 0)
                 .OrderByDescending(t => t.Score)

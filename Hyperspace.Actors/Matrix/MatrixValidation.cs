@@ -5,19 +5,19 @@ using Hyperspace.Contracts.Matrix;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>Validates requests to the matrix.</summary>
-internal static class MatrixChecks
+internal static class MatrixValidation
 {
     /// <summary>The maximum number of hits that a search can request.</summary>
     public const int MaxLimit = 100;
 
     /// <summary>Validates a search. Returns the refusal, or null if the search is valid.</summary>
-    public static Refusal? Of(MatrixCommands.Search search) =>
+    public static Refusal? Validate(MatrixCommands.Search search) =>
         search switch
         {
             { Limit: < 1 or > MaxLimit } => new Refusal(ErrorCodes.InvalidParams, $"Invalid limit: expected 1 to {MaxLimit}."),
-            _ when string.IsNullOrWhiteSpace(search.Query) || search.Query.Length > MatrixGossip.MaxQuery => new Refusal(
+            _ when string.IsNullOrWhiteSpace(search.Query) || search.Query.Length > MatrixGossip.MaxQueryLength => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid query: expected a task description of 1 to {MatrixGossip.MaxQuery} characters."
+                $"Invalid query: expected a task description of 1 to {MatrixGossip.MaxQueryLength} characters."
             ),
             _ when search.Types.Any(t => t is not ("tool" or "skill" or "agent")) => new Refusal(
                 ErrorCodes.InvalidParams,
@@ -28,14 +28,14 @@ internal static class MatrixChecks
 
     /// <summary>Validates a local vote. Returns the refusal, or null if the vote is valid.</summary>
     /// <param name="vote">The vote, with its query already redacted, because the matrix learns from the redacted query.</param>
-    public static Refusal? Of(MatrixCommands.Feedback vote) =>
+    public static Refusal? Validate(MatrixCommands.Feedback vote) =>
         vote switch
         {
             { Vote: not (1 or -1) } => new Refusal(ErrorCodes.InvalidParams, "Invalid vote: expected 1 or -1."),
-            _ when !MatrixGossip.IsCapability(vote.Id) => new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a capability id returned by matrix.search."),
+            _ when !MatrixGossip.IsCapabilityId(vote.Id) => new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a capability id returned by matrix.search."),
             _ when !CanLearn(vote.Id, vote.Query) => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid query: expected the original search text, with at least one searchable word and at most {MatrixGossip.MaxQuery} characters."
+                $"Invalid query: expected the original search text, with at least one searchable word and at most {MatrixGossip.MaxQueryLength} characters."
             ),
             _ => null,
         };
@@ -45,5 +45,5 @@ internal static class MatrixChecks
     /// word.
     /// </summary>
     public static bool CanLearn(string capability, string query) =>
-        MatrixGossip.IsCapability(capability) && query.Length <= MatrixGossip.MaxQuery && MatrixTerms.Words(query).Any();
+        MatrixGossip.IsCapabilityId(capability) && query.Length <= MatrixGossip.MaxQueryLength && MatrixTerms.Tokenize(query).Any();
 }

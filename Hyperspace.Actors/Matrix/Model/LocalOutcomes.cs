@@ -8,10 +8,10 @@ namespace Hyperspace.Actors.Matrix.Model;
 /// <param name="Capability">The id of the capability that was used.</param>
 /// <param name="Terms">The query's terms.</param>
 /// <param name="Good">Whether the outcome was a success.</param>
-internal sealed record OwnOutcome(string Capability, ImmutableArray<uint> Terms, bool Good);
+internal sealed record LocalOutcome(string Capability, ImmutableArray<uint> Terms, bool Good);
 
 /// <summary>An immutable window of this peer's latest outcomes. Other authors are evaluated by how well their outcomes would have predicted these.</summary>
-internal sealed record OwnOutcomes
+internal sealed record LocalOutcomes
 {
     /// <summary>The maximum number of outcomes to retain.</summary>
     public const int Capacity = 512;
@@ -21,22 +21,22 @@ internal sealed record OwnOutcomes
     private const int RecentCount = 64;
 
     /// <summary>The outcomes, oldest first.</summary>
-    public ImmutableQueue<OwnOutcome> All { get; private init; } = [];
+    public ImmutableQueue<LocalOutcome> All { get; private init; } = [];
 
     /// <summary>The number of retained outcomes.</summary>
     public int Count { get; private init; }
 
     /// <summary>Returns the window with an outcome added, evicting the oldest outcome if the window is full.</summary>
-    public OwnOutcomes With(OwnOutcome outcome) =>
+    public LocalOutcomes With(LocalOutcome outcome) =>
         Count < Capacity
-            ? new OwnOutcomes { All = All.Enqueue(outcome), Count = Count + 1 }
-            : new OwnOutcomes { All = All.Dequeue().Enqueue(outcome), Count = Count };
+            ? new LocalOutcomes { All = All.Enqueue(outcome), Count = Count + 1 }
+            : new LocalOutcomes { All = All.Dequeue().Enqueue(outcome), Count = Count };
 
     /// <summary>
     /// Returns whether a new outcome is useful for evaluating other authors. An outcome is not useful if the same query already had the same outcome, or if
     /// many recent outcomes concern the same capability.
     /// </summary>
-    public bool IsInformative(OwnOutcome outcome)
+    public bool IsInformative(LocalOutcome outcome)
     {
         var same = All.Select((o, i) => (Outcome: o, IsLate: i >= Count - RecentCount)).Where(o => o.Outcome.Capability == outcome.Capability).ToList();
         return same.Count(o => o.IsLate) < MaxPerCapability
@@ -53,15 +53,15 @@ internal sealed record OwnOutcomes
     /// <param name="since">Returns the earlier sums to subtract for an author and capability, or null to use the full sums.</param>
     public IReadOnlyList<Replay> Replay(MatrixModel model, string self, Func<uint, double> rarity, Func<string, string, OutcomeSums>? since = null)
     {
-        var found = new List<Replay>();
-        var outcomes = All.GroupBy(o => (o.Capability, Terms: new TermsOfQuery(o.Terms)))
+        var replays = new List<Replay>();
+        var outcomes = All.GroupBy(o => (o.Capability, Terms: new QueryTerms(o.Terms)))
             .Select(g => (g.Key.Capability, g.First().Terms, Balance: g.Sum(o => o.Good ? 1 : -1)))
             .Where(o => o.Balance != 0)
             .ToLookup(o => o.Capability, o => (o.Terms, Good: o.Balance > 0), StringComparer.Ordinal);
         foreach (var author in model.Authors.Where(a => a != self && a.Length > 0).Order(StringComparer.Ordinal))
         {
             var tally = default(Tally);
-            foreach (var (capability, all) in model.Of(author))
+            foreach (var (capability, all) in model.GetSums(author))
             {
                 if (!outcomes.Contains(capability))
                 {
@@ -69,22 +69,22 @@ internal sealed record OwnOutcomes
                 }
 
                 var sums = since is null ? all : all.Since(since(author, capability));
-                var ofIt = default(Tally);
+                var capabilityTally = default(Tally);
                 foreach (var outcome in outcomes[capability])
                 {
-                    ofIt += Predict(sums, outcome.Terms.AsSpan(), rarity) is { } good ? Tally.Of(good == outcome.Good) : default;
+                    capabilityTally += Predict(sums, outcome.Terms.AsSpan(), rarity) is { } good ? Tally.Of(good == outcome.Good) : default;
                 }
 
-                tally += ofIt.AtMost(MaxPerCapability);
+                tally += capabilityTally.AtMost(MaxPerCapability);
             }
 
             if (tally.Count > 0)
             {
-                found.Add(new Replay(author, tally.For, tally.Against));
+                replays.Add(new Replay(author, tally.For, tally.Against));
             }
         }
 
-        return found;
+        return replays;
     }
 
     /// <summary>Predicts the outcome of a query from sums. Returns null if the sums contain none of the query's terms or are evenly balanced.</summary>
@@ -104,9 +104,9 @@ internal sealed record OwnOutcomes
         return balance == 0 ? null : balance > 0;
     }
 
-    private readonly record struct TermsOfQuery(ImmutableArray<uint> Terms)
+    private readonly record struct QueryTerms(ImmutableArray<uint> Terms)
     {
-        public bool Equals(TermsOfQuery other) => Terms.AsSpan().SequenceEqual(other.Terms.AsSpan());
+        public bool Equals(QueryTerms other) => Terms.AsSpan().SequenceEqual(other.Terms.AsSpan());
 
         public override int GetHashCode() => Terms.Length == 0 ? 0 : HashCode.Combine(Terms.Length, Terms[0], Terms[^1]);
     }
