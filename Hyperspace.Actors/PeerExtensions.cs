@@ -57,7 +57,7 @@ public static class PeerExtensions
                 [Topics.Reputation] = Ratings.Topic.Validator(time),
                 [Topics.MatrixFeedback] = MatrixGossip.Topic.Validator(time),
                 [Topics.MatrixModel] = MatrixGossip.Topic.Validator(time),
-                [Topics.Memory] = Announcements.Topic.Validator(time),
+                [Topics.Memory] = ReplicaAnnouncements.Topic.Validator(time),
                 [Topics.TasksPrefix] = TaskOffers.Topic.Validator(time),
                 [Topics.Settlements] = SettlementRecords.Topic.Validator(time),
             }

@@ -13,7 +13,7 @@ public static class SharedKeys
     /// <exception cref="InvalidDataException">An existing key file is corrupt.</exception>
     public static void EnsureCreated(string dataDirectory)
     {
-        PrivateNotes.LoadOrCreate(dataDirectory).Dispose();
+        NoteEncryption.LoadOrCreate(dataDirectory).Dispose();
         ChallengeKey.LoadOrCreate(dataDirectory);
         ClusterCertificate.LoadOrCreate(dataDirectory, TimeProvider.System).Dispose();
     }

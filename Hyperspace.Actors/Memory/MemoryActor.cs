@@ -19,39 +19,39 @@ namespace Hyperspace.Actors.Memory;
 internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedStash
 {
     private readonly MemoryServices _services;
-    private readonly IActorRef _holder;
+    private readonly IActorRef _replicaHost;
     private readonly IActorRef _self;
-    private readonly HolderCalls _calls;
+    private readonly ReplicaClient _replicaClient;
     private readonly RecordReplicator _replicator;
     private readonly NetworkRecall _network;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly NoteReader? _reader;
-    private OwnNotes _notes = null!;
+    private readonly NoteReranker? _reranker;
+    private LocalNotes _notes = null!;
 
     /// <param name="services">The shared memory services.</param>
-    /// <param name="holder">The actor that hosts this peer's vnode replicas.</param>
-    public MemoryActor(MemoryServices services, IActorRef holder)
+    /// <param name="replicaHost">The actor that hosts this peer's vnode replicas.</param>
+    public MemoryActor(MemoryServices services, IActorRef replicaHost)
     {
-        (_services, _holder, _self, _calls) = (services, holder, Self, new HolderCalls(services.Rpc));
-        (_replicator, _network) = (new RecordReplicator(services, _calls), new NetworkRecall(services, _calls));
-        _progress = new CopyProgress(RetryIntervals * services.Options.AnnounceInterval);
-        _reader = services.Embedder is { } model
-            ? new NoteReader(model, services.Time, reason => _log.Info("The embedding model returned no vector, so notes were ranked by keywords only: {0}", reason))
+        (_services, _replicaHost, _self, _replicaClient) = (services, replicaHost, Self, new ReplicaClient(services.Rpc));
+        (_replicator, _network) = (new RecordReplicator(services, _replicaClient), new NetworkRecall(services, _replicaClient));
+        _repairs = new ReplicaRepairTracker(RetryIntervals * services.Options.AnnounceInterval);
+        _reranker = services.Embedder is { } model
+            ? new NoteReranker(model, services.Time, reason => _log.Info("The embedding model returned no vector, so notes were ranked by keywords only: {0}", reason))
             : null;
-        Receive<OwnNotes>(notes =>
+        Receive<LocalNotes>(notes =>
         {
             _notes = notes;
             Become(Ready);
             Stash.UnstashAll();
-            ScheduleCompletion();
+            ScheduleRepair();
         });
         Receive<WriteFailed>(failed => Restart(failed, "Failed to read the memory database file."));
         ReceiveAny(_ => Stash.Stash());
     }
 
     /// <summary>The refusal that is returned while the memory database file cannot be written.</summary>
-    public static Refusal Unwritten { get; } =
+    public static Refusal WriteFailedRefusal { get; } =
         new(ErrorCodes.JournalFailed, "The memory database file is unavailable, and nothing was done. Check that the disk has free space, and see the log for the cause.");
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -70,27 +70,27 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         Receive<MemoryCommands.Store>(store =>
             PersistAndReply(_notes.Decide(store, _services.Time.GetUtcNow()), (records, _, result) =>
-                new MemoryStored(NoteId.Of(records[0].Scope.Vnode, records[0].Id), 1 + result!.Copies, result.Refusal?.Message)
+                new MemoryStored(NoteId.Format(records[0].Scope.Vnode, records[0].Id), 1 + result!.ReplicaCount, result.Refusal?.Message)
             )
         );
         Receive<MemoryCommands.Forget>(forget => PersistAndReply(_notes.Decide(forget), (_, change, _) => new MemoriesForgotten(change.Removed.Count)));
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
-        Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Private.Exported)));
+        Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Encryption.ExportedKey)));
         Receive<MemoryCommands.Restore>(OnRestore);
         Receive<Fetched>(OnFetched);
-        ReceivesOfReaders();
-        ReceivesOfCopies();
+        RegisterQueryHandlers();
+        RegisterRepairHandlers();
         Receive<WriteFailed>(failed => Restart(failed, "Failed to write the memory database file; reloading it."));
     }
 
-    private OwnNotes ReadNotes() => new(_services.Identity, _services.Clock, _services.Private, _services.Words, _services.Store.Load(null));
+    private LocalNotes ReadNotes() => new(_services.Identity, _services.Clock, _services.Encryption, _services.Tokenizer, _services.Store.Load(null));
 
     private void OnRestore(MemoryCommands.Restore restore)
     {
         var before = _notes.Count;
-        if (restore.Key is { } exported && exported != _services.Private.Exported)
+        if (restore.Key is { } exported && exported != _services.Encryption.ExportedKey)
         {
-            if (PrivateNotes.Parse(exported) is not { } key)
+            if (NoteEncryption.ParseKey(exported) is not { } key)
             {
                 Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Invalid key: expected 64 hex digits, as returned by memory.export."));
                 return;
@@ -108,22 +108,22 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
                 return;
             }
 
-            _services.Private.Replace(key);
+            _services.Encryption.ReplaceKey(key);
             _notes = ReadNotes();
         }
 
-        FetchOwnAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
+        FetchAuthoredRecordsAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
     }
 
     /// <summary>Fetches the records that this peer authored from all ring members.</summary>
-    private async Task<IReadOnlyList<MemoryRecord>> FetchOwnAsync()
+    private async Task<IReadOnlyList<MemoryRecord>> FetchAuthoredRecordsAsync()
     {
         var pages = new List<IReadOnlyList<ReadOnlyMemory<byte>>>();
         foreach (
-            var some in _services.Current.Value.Ring.Members.Select(member => member.Peer).Where(peer => peer != _services.Self).Chunk(MemoryLimits.MaxAsked)
+            var batch in _services.Current.Value.Ring.Members.Select(member => member.Peer).Where(peer => peer != _services.LocalPeerId).Chunk(MemoryLimits.MaxQueriedPeers)
         )
         {
-            pages.AddRange(await Task.WhenAll(some.Select(peer => _calls.OwnAsync(peer, _stopping.Token))).ConfigureAwait(false));
+            pages.AddRange(await Task.WhenAll(batch.Select(peer => _replicaClient.GetAuthoredRecordsAsync(peer, _stopping.Token))).ConfigureAwait(false));
         }
 
         return
@@ -132,7 +132,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
                 .SelectMany(page => page)
                 .Select(bytes => MemoryRecord.Open(bytes, out _))
                 .OfType<MemoryRecord>()
-                .Where(record => record.Scope.Author == _services.Self.ToString())
+                .Where(record => record.Scope.Author == _services.LocalPeerId.ToString())
                 .DistinctBy(record => record.Id),
         ];
     }
@@ -141,16 +141,16 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         var change = _notes.Apply(fetched.Records);
         var restored = new MemoriesRestored(_notes.Count - fetched.Before);
-        _services.Store.WriteAsync(change).PipeTo(Sender, Self, () => restored, Failed);
+        _services.Store.WriteAsync(change).PipeTo(Sender, Self, () => restored, HandleWriteFailure);
     }
 
     /// <summary>Executes a decision by writing its records to the local disk, then to the replicas, and sends the reply.</summary>
-    private void PersistAndReply(Decision decision, Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, object> reply)
+    private void PersistAndReply(MemoryDecision decision, Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, object> reply)
     {
-        if (decision.Refusal is { Code: ErrorCodes.NotFound } gone)
+        if (decision.Refusal is { Code: ErrorCodes.NotFound } notFound)
         {
             // An earlier attempt may have deleted the note locally but not yet in the database, so flush first.
-            _services.Store.WriteAsync(new MemoryChange(null, [], [])).PipeTo(Sender, Self, () => gone, Failed);
+            _services.Store.WriteAsync(new MemoryChange(null, [], [])).PipeTo(Sender, Self, () => notFound, HandleWriteFailure);
             return;
         }
 
@@ -160,7 +160,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             return;
         }
 
-        PersistAsync(decision.Records, _notes.Apply(decision.Records), reply).PipeTo(Sender, Self, failure: Failed);
+        PersistAsync(decision.Records, _notes.Apply(decision.Records), reply).PipeTo(Sender, Self, failure: HandleWriteFailure);
     }
 
     private async Task<object> PersistAsync(
@@ -171,17 +171,17 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         await _services.Store.WriteAsync(change).ConfigureAwait(false);
         FaultPoints.Hit("memory.written");
-        var results = await Task.WhenAll(records.GroupBy(record => record.Scope.Vnode).Select(ofVnode => ReplicateAsync(ofVnode.Key, [.. ofVnode])))
+        var results = await Task.WhenAll(records.GroupBy(record => record.Scope.Vnode).Select(vnodeRecords => ReplicateAsync(vnodeRecords.Key, [.. vnodeRecords])))
             .ConfigureAwait(false);
         return reply(records, change, results.FirstOrDefault());
     }
 
     private async Task<RecordReplicator.ReplicationResult> ReplicateAsync(int vnode, IReadOnlyList<MemoryRecord> records)
     {
-        var others = _replicator.PutAsync(vnode, [.. records.Select(record => record.Envelope)], _stopping.Token);
-        var isHeld = await HoldAsync(vnode, records).ConfigureAwait(false);
-        var result = await others.ConfigureAwait(false);
-        _self.Tell(new Copied(vnode, result.IsComplete && isHeld));
+        var remoteWrites = _replicator.PutAsync(vnode, [.. records.Select(record => record.Envelope)], _stopping.Token);
+        var isStoredLocally = await StoreInLocalReplicaAsync(vnode, records).ConfigureAwait(false);
+        var result = await remoteWrites.ConfigureAwait(false);
+        _self.Tell(new Replicated(vnode, result.IsComplete && isStoredLocally));
         return result;
     }
 
@@ -189,16 +189,16 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     /// Stores records in the local replica if this peer is a replica for the vnode, because other peers then query it. Returns false if the replica rejected
     /// the records or timed out.
     /// </summary>
-    private async Task<bool> HoldAsync(int vnode, IReadOnlyList<MemoryRecord> records)
+    private async Task<bool> StoreInLocalReplicaAsync(int vnode, IReadOnlyList<MemoryRecord> records)
     {
-        if (!_services.Current.Value.Ring.IsHolder(_services.Self, vnode))
+        if (!_services.Current.Value.Ring.IsReplica(_services.LocalPeerId, vnode))
         {
             return true;
         }
 
         try
         {
-            return await _holder.Ask<object>(new ShardMessages.Put(vnode, records), MemoryServices.Timeout, _stopping.Token).ConfigureAwait(false) is Akka.Done;
+            return await _replicaHost.Ask<object>(new ShardMessages.Put(vnode, records), MemoryServices.Timeout, _stopping.Token).ConfigureAwait(false) is Akka.Done;
         }
         catch (AskTimeoutException)
         {
@@ -206,7 +206,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         }
     }
 
-    private Refusal Failed(Exception e)
+    private Refusal HandleWriteFailure(Exception e)
     {
         if (e.GetBaseException() is OperationCanceledException)
         {
@@ -221,7 +221,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         }
 
         _self.Tell(new WriteFailed(e, this));
-        return Unwritten;
+        return WriteFailedRefusal;
     }
 
     private sealed record Fetched(IReadOnlyList<MemoryRecord> Records, int Before);
@@ -229,11 +229,11 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     /// <summary>
     /// Restarts the actor after a write failure. Writes in the same commit fail together, so failures from a previous actor instance are ignored.
     /// </summary>
-    private void Restart(WriteFailed failed, string why)
+    private void Restart(WriteFailed failed, string message)
     {
         if (failed.Writer == this)
         {
-            throw new IOException(why, failed.Cause);
+            throw new IOException(message, failed.Cause);
         }
     }
 

@@ -23,7 +23,7 @@ namespace Hyperspace.Actors.Memory;
 /// <summary>Extension methods that add the distributed memory to a peer.</summary>
 public static class MemoryExtensions
 {
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// Registers <see cref="ActorKeys.Memory"/> and serves the <c>memory.*</c> RPC methods. <see cref="ActorKeys.Gossip"/> must be registered first. Requires
@@ -38,7 +38,7 @@ public static class MemoryExtensions
                 var (options, identity) = (resolver.GetService<PeerOptions>(), resolver.GetService<PeerIdentity>());
                 var (rpc, network) = (resolver.GetService<IRpc>(), resolver.GetService<ISwitch>());
                 var store = new NoteStore(options.DataDirectory, NoteStore.Shared.WriterFor(options, Logging.GetLogger(system, typeof(NoteStore))));
-                var (stemmer, secret) = (new Stemmer(), PrivateNotes.LoadOrCreate(options.DataDirectory));
+                var (stemmer, secret) = (new Stemmer(), NoteEncryption.LoadOrCreate(options.DataDirectory));
                 var services = new MemoryServices(
                     identity,
                     resolver.GetService<HybridClock>(),
@@ -46,9 +46,9 @@ public static class MemoryExtensions
                     options.Memory,
                     options.Memory.IsReplicaPeer && options.Profile == PeerProfile.Full,
                     store,
-                    new HeldVnodes(store, resolver.GetService<TimeProvider>()),
+                    new LocalReplicas(store, resolver.GetService<TimeProvider>()),
                     secret,
-                    new NoteWords(stemmer),
+                    new NoteTokenizer(stemmer),
                     resolver.GetService<TextEmbedder>() is { Missing.Length: 0 } embedder ? embedder : null,
                     rpc,
                     network,
@@ -71,40 +71,40 @@ public static class MemoryExtensions
                     stemmer.Dispose();
                     secret.Dispose();
                 });
-                var holder = system.ActorOf(ActorProps.Create(() => new MemoryHolderActor(services)), "memory-holder");
-                registry.Register<ActorKeys.MemoryHolder>(holder);
+                var replicaHost = system.ActorOf(ActorProps.Create(() => new ReplicaHostActor(services)), "memory-holder");
+                registry.Register<ActorKeys.MemoryHolder>(replicaHost);
                 registry.Register<ActorKeys.Memory>(
                     system.ActorOf(
-                        Supervision.RestartAfterStop(ActorProps.Create(() => new MemoryActor(services, holder)), "notes", MemoryActor.Unwritten),
+                        Supervision.RestartAfterStop(ActorProps.Create(() => new MemoryActor(services, replicaHost)), "notes", MemoryActor.WriteFailedRefusal),
                         "memory"
                     )
                 );
-                Serve(services, holder);
+                Serve(services, replicaHost);
             }
         );
 
-    private static void Serve(MemoryServices services, IActorRef holder)
+    private static void Serve(MemoryServices services, IActorRef replicaHost)
     {
-        Handle(services.Rpc, RpcMethods.MemoryPut, MemoryPutRequest.Parser, IsValid, (request, token) => PutAsync(request, services, holder, token));
+        Handle(services.Rpc, RpcMethods.MemoryPut, MemoryPutRequest.Parser, IsValid, (request, token) => PutAsync(request, services, replicaHost, token));
         Handle(
             services.Rpc,
             RpcMethods.MemoryMissing,
             MemoryMissingRequest.Parser,
-            request => request.Vnode < MemoryLimits.Vnodes && request.Ids.Count <= MemoryLimits.MaxForgotten && request.Ids.All(id => id.Length == 32),
-            (request, token) => holder.Ask<MemoryMissingReply>(new ShardMessages.FindMissing((int)request.Vnode, request), AnswerTimeout, token)
+            request => request.Vnode < MemoryLimits.VnodeCount && request.Ids.Count <= MemoryLimits.MaxIdsPerRecord && request.Ids.All(id => id.Length == 32),
+            (request, token) => replicaHost.Ask<MemoryMissingReply>(new ShardMessages.FindMissing((int)request.Vnode, request), AskTimeout, token)
         );
         Handle(
             services.Rpc,
             RpcMethods.MemorySync,
             SetSyncRequest.Parser,
-            request => VnodeOf(request.Set) is not null && SetReconciliation.IsValid(request),
-            (request, token) => holder.Ask<SetSyncReply>(new ShardMessages.Compare(VnodeOf(request.Set)!.Value, request), AnswerTimeout, token)
+            request => ParseVnode(request.Set) is not null && SetReconciliation.IsValid(request),
+            (request, token) => replicaHost.Ask<SetSyncReply>(new ShardMessages.Compare(ParseVnode(request.Set)!.Value, request), AskTimeout, token)
         );
         Handle(services.Rpc, RpcMethods.MemoryRecall, MemoryRecallRequest.Parser, IsValid, (request, token) =>
-            Task.FromResult(services.Held.Search(request, token))
+            Task.FromResult(services.LocalReplicas.Search(request, token))
         );
-        services.Rpc.Handle(RpcMethods.MemoryOwn, (call, _) => GiveBackAsync(call, services.Store));
-        services.Rpc.Handle(RpcMethods.MemoryHolder, (_, token) => AnnounceAsync(holder, token));
+        services.Rpc.Handle(RpcMethods.MemoryOwn, (call, _) => GetCallerRecordsAsync(call, services.Store));
+        services.Rpc.Handle(RpcMethods.MemoryHolder, (_, token) => AnnounceAsync(replicaHost, token));
     }
 
     private static void Handle<TRequest, TReply>(
@@ -112,21 +112,21 @@ public static class MemoryExtensions
         string method,
         MessageParser<TRequest> parser,
         Predicate<TRequest> isValid,
-        Func<TRequest, CancellationToken, Task<TReply>> answer
+        Func<TRequest, CancellationToken, Task<TReply>> handler
     )
         where TRequest : IMessage<TRequest>
-        where TReply : IMessage => rpc.Handle(method, new SyncService<TRequest, TReply>(parser, isValid, answer, maxConcurrent: 64).Serve);
+        where TReply : IMessage => rpc.Handle(method, new SyncService<TRequest, TReply>(parser, isValid, handler, maxConcurrent: 64).Serve);
 
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> AnnounceAsync(
-        IActorRef holder,
+        IActorRef replicaHost,
         [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        yield return await holder.Ask<byte[]>(ShardMessages.GetAnnouncement.Instance, AnswerTimeout, cancellationToken).ConfigureAwait(false);
+        yield return await replicaHost.Ask<byte[]>(ShardMessages.GetAnnouncement.Instance, AskTimeout, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Returns a page of the records that the caller authored. The secure channel authenticates the caller.</summary>
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> GiveBackAsync(RpcCall call, INoteStore store)
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> GetCallerRecordsAsync(RpcCall call, INoteStore store)
     {
         MemoryOwnRequest request;
         try
@@ -139,7 +139,7 @@ public static class MemoryExtensions
         }
 
         var after = Convert.ToHexStringLower(request.After.Span);
-        var page = await Task.Run(() => store.OfAuthor(call.Caller.ToString(), (int)Math.Min(request.Vnode, MemoryLimits.Vnodes), after)).ConfigureAwait(false);
+        var page = await Task.Run(() => store.GetByAuthor(call.Caller.ToString(), (int)Math.Min(request.Vnode, MemoryLimits.VnodeCount), after)).ConfigureAwait(false);
         var reply = new MemoryOwnReply { Envelopes = { page.Select(held => UnsafeByteOperations.UnsafeWrap(held.Record.Bytes)) } };
         if (page is [.., var last])
         {
@@ -150,7 +150,7 @@ public static class MemoryExtensions
     }
 
     /// <summary>Verifies and stores incoming records. Verification runs outside the actors, so that they stay responsive.</summary>
-    private static async Task<MemoryPutReply> PutAsync(MemoryPutRequest request, MemoryServices services, IActorRef holder, CancellationToken cancellationToken)
+    private static async Task<MemoryPutReply> PutAsync(MemoryPutRequest request, MemoryServices services, IActorRef replicaHost, CancellationToken cancellationToken)
     {
         var records = new List<MemoryRecord>();
         foreach (var envelope in request.Envelopes)
@@ -169,25 +169,25 @@ public static class MemoryExtensions
             return new MemoryPutReply { Code = ErrorCodes.InvalidParams, Message = "All records in one request must belong to the same vnode." };
         }
 
-        var reply = await holder.Ask<object>(new ShardMessages.Put(vnode, records), AnswerTimeout, cancellationToken).ConfigureAwait(false);
+        var reply = await replicaHost.Ask<object>(new ShardMessages.Put(vnode, records), AskTimeout, cancellationToken).ConfigureAwait(false);
         return reply is Refusal refusal ? new MemoryPutReply { Code = refusal.Code, Message = refusal.Message } : new MemoryPutReply();
     }
 
-    private static bool IsValid(MemoryPutRequest request) => request.Envelopes.Count is > 0 and <= MemoryLimits.MaxPut;
+    private static bool IsValid(MemoryPutRequest request) => request.Envelopes.Count is > 0 and <= MemoryLimits.MaxRecordsPerPut;
 
     private static bool IsValid(MemoryRecallRequest request) =>
         request.Terms.Count <= MemoryLimits.MaxTerms
-        && request.Vnodes.Count + request.Uncounted.Count <= MemoryLimits.Vnodes
-        && request.Vnodes.Concat(request.Uncounted).All(vnode => vnode < MemoryLimits.Vnodes)
+        && request.Vnodes.Count + request.Uncounted.Count <= MemoryLimits.VnodeCount
+        && request.Vnodes.Concat(request.Uncounted).All(vnode => vnode < MemoryLimits.VnodeCount)
         && request.Vnodes.Concat(request.Uncounted).Distinct().Count() == request.Vnodes.Count + request.Uncounted.Count
         && request.Searched.Count <= request.Uncounted.Count
         && request.Terms.Distinct().Count() == request.Terms.Count
-        && request.Limit is > 0 and <= 2 * MemoryLimits.MaxFound
+        && request.Limit is > 0 and <= 2 * MemoryLimits.MaxResults
         && request.Tags.Count <= MemoryLimits.MaxTags;
 
-    private static int? VnodeOf(string set) =>
+    private static int? ParseVnode(string set) =>
         int.TryParse(set, System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var vnode)
-        && vnode < MemoryLimits.Vnodes
+        && vnode < MemoryLimits.VnodeCount
             ? vnode
             : null;
 }

@@ -4,44 +4,44 @@ namespace Hyperspace.Actors.Memory;
 internal static class MemoryLimits
 {
     /// <summary>The number of vnodes in the ring. There are far more vnodes than peers, so a joining peer takes a small share from every other peer.</summary>
-    public const int Vnodes = 750;
+    public const int VnodeCount = 750;
 
     /// <summary>The number of replicas of each vnode, each on a different peer.</summary>
-    public const int Copies = 3;
+    public const int ReplicationFactor = 3;
 
     /// <summary>
     /// The number of peers, other than the author, that must have a note on disk before the write is acknowledged. This quorum tolerates the loss of one of
     /// them.
     /// </summary>
-    public const int Acknowledgements = 2;
+    public const int WriteQuorum = 2;
 
     /// <summary>The number of peers in a vnode's preference list. Later peers accept records while earlier peers are unavailable.</summary>
-    public const int InLine = 8;
+    public const int PreferenceListLength = 8;
 
     /// <summary>The maximum length of a note, in characters. Store longer texts as several notes, which can then be found individually.</summary>
-    public const int MaxContent = 64 * 1024;
+    public const int MaxContentLength = 64 * 1024;
 
     /// <summary>The maximum number of tags on a note.</summary>
     public const int MaxTags = 16;
 
     /// <summary>The maximum length of a tag or session id, in characters.</summary>
-    public const int MaxName = 128;
+    public const int MaxNameLength = 128;
 
     /// <summary>The maximum size of an envelope, in bytes. The limit fits the longest note, encrypted, with four bytes per character.</summary>
-    public const int MaxEnvelopeBytes = 4 * MaxContent + 16 * 1024;
+    public const int MaxEnvelopeBytes = 4 * MaxContentLength + 16 * 1024;
 
     /// <summary>The maximum number of note ids in one forget record.</summary>
-    public const int MaxForgotten = 1024;
+    public const int MaxIdsPerRecord = 1024;
 
     /// <summary>The maximum number of records in one put request between peers.</summary>
-    public const int MaxPut = 256;
+    public const int MaxRecordsPerPut = 256;
 
     /// <summary>The maximum number of query terms. Further terms are ignored.</summary>
     public const int MaxTerms = 64;
 
     /// <summary>The maximum number of notes in one search result.</summary>
-    public const int MaxFound = 100;
+    public const int MaxResults = 100;
 
     /// <summary>The maximum number of peers that one query is sent to.</summary>
-    public const int MaxAsked = 64;
+    public const int MaxQueriedPeers = 64;
 }

@@ -18,15 +18,15 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="Clock">The clock for envelope timestamps.</param>
 /// <param name="Time">The time source.</param>
 /// <param name="Options">The memory options.</param>
-/// <param name="IsHolder">Whether this peer hosts vnode replicas for the network.</param>
+/// <param name="HostsReplicas">Whether this peer hosts vnode replicas for the network.</param>
 /// <param name="Store">The persistent record store.</param>
-/// <param name="Held">The records and search index of the vnodes that this peer hosts.</param>
-/// <param name="Private">Encrypts and decrypts private notes.</param>
-/// <param name="Words">Splits texts into search terms.</param>
+/// <param name="LocalReplicas">The records and search index of the vnodes that this peer hosts.</param>
+/// <param name="Encryption">Encrypts and decrypts private notes.</param>
+/// <param name="Tokenizer">Splits texts into search terms.</param>
 /// <param name="Embedder">The embedding model, or null if no model is available.</param>
 /// <param name="Rpc">The RPC service for calling other peers.</param>
 /// <param name="Network">The switch, which provides the connected peers and their addresses.</param>
-/// <param name="Neighbours">The anti-entropy client that synchronizes vnodes with other peers.</param>
+/// <param name="SyncClient">The anti-entropy client that synchronizes vnodes with other peers.</param>
 /// <param name="Gossip">The gossip actor.</param>
 /// <param name="Current">The current replica placement.</param>
 /// <param name="Uptimes">The file that stores the observed uptime of replica peers.</param>
@@ -37,15 +37,15 @@ internal sealed record MemoryServices(
     HybridClock Clock,
     TimeProvider Time,
     MemoryOptions Options,
-    bool IsHolder,
+    bool HostsReplicas,
     INoteStore Store,
-    HeldVnodes Held,
-    PrivateNotes Private,
-    NoteWords Words,
+    LocalReplicas LocalReplicas,
+    NoteEncryption Encryption,
+    NoteTokenizer Tokenizer,
     TextEmbedder? Embedder,
     IRpc Rpc,
     ISwitch Network,
-    SyncClient Neighbours,
+    SyncClient SyncClient,
     IActorRef Gossip,
     CurrentPlacement Current,
     UptimeFile Uptimes,
@@ -57,5 +57,5 @@ internal sealed record MemoryServices(
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>This peer's id.</summary>
-    public PeerId Self => Identity.PeerId;
+    public PeerId LocalPeerId => Identity.PeerId;
 }

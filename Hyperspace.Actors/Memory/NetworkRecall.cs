@@ -9,19 +9,19 @@ namespace Hyperspace.Actors.Memory;
 
 /// <summary>Sends a query to replicas that together cover all vnodes, and merges their results as if they came from one index.</summary>
 /// <param name="services">The shared memory services.</param>
-/// <param name="calls">The client for calling replica peers.</param>
-internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
+/// <param name="replicaClient">The client for calling replica peers.</param>
+internal sealed class NetworkRecall(MemoryServices services, ReplicaClient replicaClient)
 {
     // The first round, plus two rounds that query other replicas in place of those that failed.
     private const int MaxRounds = 3;
 
     /// <summary>The search result from one peer.</summary>
     /// <param name="Query">The query that was sent to the peer.</param>
-    /// <param name="Answer">The peer's candidates and document counts.</param>
+    /// <param name="Hits">The peer's candidates and document counts.</param>
     /// <param name="Records">
     /// The unverified envelopes of the candidates. Envelopes are omitted for candidates that were not expected to rank among the best.
     /// </param>
-    private sealed record PeerAnswer(HolderQuery Query, RecallAnswer Answer, IReadOnlyDictionary<string, ReadOnlyMemory<byte>> Records);
+    private sealed record PeerResult(ReplicaQuery Query, RecallResult Hits, IReadOnlyDictionary<string, ReadOnlyMemory<byte>> Records);
 
     /// <summary>The merged result of a network search.</summary>
     /// <param name="Ranked">The local and remote notes, best first.</param>
@@ -37,17 +37,17 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
     /// <param name="terms">The query's terms.</param>
     /// <param name="filter">The filter that notes must match.</param>
     /// <param name="limit">The maximum number of candidates per peer. Half as many are returned after merging.</param>
-    /// <param name="searchOwn">Searches this peer's private and shared notes. Called before the first await.</param>
+    /// <param name="searchLocal">Searches this peer's private and shared notes. Called before the first await.</param>
     /// <param name="cancellationToken">A token that cancels the search.</param>
-    public async Task<Result> AskAsync(
+    public async Task<Result> QueryAsync(
         IReadOnlyList<uint> terms,
         NoteFilter filter,
         int limit,
-        Func<(RecallAnswer Private, RecallAnswer Shared)> searchOwn,
+        Func<(RecallResult Private, RecallResult Shared)> searchLocal,
         CancellationToken cancellationToken
     )
     {
-        var question = new MemoryRecallRequest
+        var baseRequest = new MemoryRecallRequest
         {
             Terms = { terms },
             Limit = (uint)limit,
@@ -59,36 +59,36 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
 
         // Each replica returns twice as many candidates as needed, because the global counts can change the order.
         var wanted = (limit + 1) / 2;
-        (RecallAnswer Private, RecallAnswer Shared)? own = null;
-        var answers = new List<PeerAnswer>();
+        (RecallResult Private, RecallResult Shared)? local = null;
+        var peerResults = new List<PeerResult>();
         var plan = new RecallPlan(services.Current.Value);
         for (var round = 0; round < MaxRounds && plan.Next() is { Count: > 0 } next; round++)
         {
-            var asked = next.Select(query => (Query: query, Reply: AskAsync(query, question, RecordsOf(query, wanted), cancellationToken))).ToList();
-            own ??= searchOwn();
-            foreach (var (query, asking) in asked)
+            var pending = next.Select(query => (Query: query, Reply: QueryAsync(query, baseRequest, GetEnclosedRecordCount(query, wanted), cancellationToken))).ToList();
+            local ??= searchLocal();
+            foreach (var (query, replyTask) in pending)
             {
-                if (await asking.ConfigureAwait(false) is { } reply && Read(query, reply, terms.Count, isWhole: false) is { } answer)
+                if (await replyTask.ConfigureAwait(false) is { } reply && Read(query, reply, terms.Count, requireAllRecords: false) is { } peerResult)
                 {
-                    plan.Answered(query);
-                    answers.Add(answer);
+                    plan.MarkCompleted(query);
+                    peerResults.Add(peerResult);
                 }
                 else
                 {
-                    plan.Failed(query.Peer);
+                    plan.MarkFailed(query.Peer);
                 }
             }
         }
 
-        own ??= searchOwn();
-        return await RankAsync(answers, own.Value.Private, own.Value.Shared, question, wanted, cancellationToken).ConfigureAwait(false);
+        local ??= searchLocal();
+        return await RankAsync(peerResults, local.Value.Private, local.Value.Shared, baseRequest, wanted, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Returns the number of full records that a replica should enclose: twice its expected share of the top results, plus a small margin.</summary>
-    private static int RecordsOf(HolderQuery query, int wanted)
+    private static int GetEnclosedRecordCount(ReplicaQuery query, int wanted)
     {
         var searched = query.Vnodes.Count + query.Uncounted.Count - query.Searched.Count;
-        return Math.Min(wanted, 2 + (2 * wanted * searched / MemoryLimits.Vnodes));
+        return Math.Min(wanted, 2 + (2 * wanted * searched / MemoryLimits.VnodeCount));
     }
 
     /// <summary>
@@ -96,53 +96,53 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
     /// notes.
     /// </summary>
     private async Task<Result> RankAsync(
-        List<PeerAnswer> answers,
-        RecallAnswer ofPrivate,
-        RecallAnswer ofShared,
-        MemoryRecallRequest question,
+        List<PeerResult> peerResults,
+        RecallResult privateResult,
+        RecallResult sharedResult,
+        MemoryRecallRequest baseRequest,
         int limit,
         CancellationToken cancellationToken
     )
     {
-        var terms = question.Terms.Count;
-        var own = ofPrivate.Candidates.Concat(ofShared.Candidates).Select(candidate => candidate.Id).ToHashSet(StringComparer.Ordinal);
+        var terms = baseRequest.Terms.Count;
+        var local = privateResult.Candidates.Concat(sharedResult.Candidates).Select(candidate => candidate.Id).ToHashSet(StringComparer.Ordinal);
         var verified = new Dictionary<string, ItemRecord>(StringComparer.Ordinal);
         while (true)
         {
             // This peer's shared notes are counted by their replicas, but are also searched locally in case no replica has them yet.
-            var shared = answers.Exists(answer => answer.Answer.Items.Count > 0) ? ofShared.WithoutCounts(terms) : ofShared;
-            var merged = RecallAnswer.Merge([.. answers.Select(answer => answer.Answer), ofPrivate, shared], terms);
+            var shared = peerResults.Exists(peerResult => peerResult.Hits.Items.Count > 0) ? sharedResult.WithoutCounts(terms) : sharedResult;
+            var merged = RecallResult.Merge([.. peerResults.Select(peerResult => peerResult.Hits), privateResult, shared], terms);
             var ranked = merged.Rank(limit);
-            var others = ranked.Select(found => found.Candidate.Id).Where(id => !own.Contains(id) && !verified.ContainsKey(id)).ToList();
-            var unsent = others.Where(id => !answers.Exists(answer => answer.Records.ContainsKey(id)));
+            var unverified = ranked.Select(found => found.Candidate.Id).Where(id => !local.Contains(id) && !verified.ContainsKey(id)).ToList();
+            var unsent = unverified.Where(id => !peerResults.Exists(peerResult => peerResult.Records.ContainsKey(id)));
             var incomplete = unsent
-                .Select(id => answers.Find(answer => answer.Answer.Candidates.Any(candidate => candidate.Id == id))!)
-                .ToHashSet<PeerAnswer>(ReferenceEqualityComparer.Instance);
+                .Select(id => peerResults.Find(peerResult => peerResult.Hits.Candidates.Any(candidate => candidate.Id == id))!)
+                .ToHashSet<PeerResult>(ReferenceEqualityComparer.Instance);
             if (incomplete.Count > 0)
             {
                 // Query concurrently, because a stalled peer uses its entire timeout.
-                var whole = await Task.WhenAll(incomplete.Select(answer => AskWholeAsync(answer, question, cancellationToken))).ConfigureAwait(false);
-                answers.RemoveAll(incomplete.Contains);
-                answers.AddRange(whole.OfType<PeerAnswer>());
+                var completeResults = await Task.WhenAll(incomplete.Select(peerResult => QueryWithAllRecordsAsync(peerResult, baseRequest, cancellationToken))).ConfigureAwait(false);
+                peerResults.RemoveAll(incomplete.Contains);
+                peerResults.AddRange(completeResults.OfType<PeerResult>());
                 continue;
             }
 
-            var liar = others.Select(Verify).FirstOrDefault(peer => peer is not null);
-            if (liar is null)
+            var invalidPeer = unverified.Select(Verify).FirstOrDefault(peer => peer is not null);
+            if (invalidPeer is null)
             {
                 return new Result(ranked, merged.Items, verified);
             }
 
-            answers.RemoveAll(answer => answer.Query.Peer == liar);
+            peerResults.RemoveAll(peerResult => peerResult.Query.Peer == invalidPeer);
         }
 
         // Returns null if the record is valid, or otherwise the peer that sent it.
         PeerId? Verify(string id)
         {
-            var given = answers.Find(answer => answer.Records.ContainsKey(id))!;
-            if (Open(given, id) is not ItemRecord { Item.Open: not null } item || item.Id != id)
+            var source = peerResults.Find(peerResult => peerResult.Records.ContainsKey(id))!;
+            if (Open(source, id) is not ItemRecord { Item.Open: not null } item || item.Id != id)
             {
-                return given.Query.Peer;
+                return source.Query.Peer;
             }
 
             verified[id] = item;
@@ -151,24 +151,24 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
     }
 
     /// <summary>Parses a record from a peer's result. Records from the local replica were verified on arrival and are not verified again.</summary>
-    private MemoryRecord? Open(PeerAnswer given, string id) =>
-        given.Query.Peer != services.Self ? MemoryRecord.Open(given.Records[id], out _)
-        : SignedEnvelope.OpenStored(given.Records[id], id) is { } stored ? MemoryRecord.Read(stored, out _)
+    private MemoryRecord? Open(PeerResult source, string id) =>
+        source.Query.Peer != services.LocalPeerId ? MemoryRecord.Open(source.Records[id], out _)
+        : SignedEnvelope.OpenStored(source.Records[id], id) is { } stored ? MemoryRecord.Read(stored, out _)
         : null;
 
     /// <summary>
     /// Queries a replica again for all records, because more of its candidates ranked among the best than expected. Returns null if the replica withholds
     /// records. If the replica does not respond, the records that it already sent are used.
     /// </summary>
-    private async Task<PeerAnswer?> AskWholeAsync(PeerAnswer answer, MemoryRecallRequest question, CancellationToken cancellationToken) =>
-        await AskAsync(answer.Query, question, records: 0, cancellationToken).ConfigureAwait(false) is { } reply
-            ? Read(answer.Query, reply, question.Terms.Count, isWhole: true)
-            : answer with
+    private async Task<PeerResult?> QueryWithAllRecordsAsync(PeerResult peerResult, MemoryRecallRequest baseRequest, CancellationToken cancellationToken) =>
+        await QueryAsync(peerResult.Query, baseRequest, records: 0, cancellationToken).ConfigureAwait(false) is { } reply
+            ? Read(peerResult.Query, reply, baseRequest.Terms.Count, requireAllRecords: true)
+            : peerResult with
             {
-                Answer = answer.Answer with { Candidates = [.. answer.Answer.Candidates.Where(candidate => answer.Records.ContainsKey(candidate.Id))] },
+                Hits = peerResult.Hits with { Candidates = [.. peerResult.Hits.Candidates.Where(candidate => peerResult.Records.ContainsKey(candidate.Id))] },
             };
 
-    private static PeerAnswer? Read(HolderQuery query, MemoryRecallReply reply, int terms, bool isWhole)
+    private static PeerResult? Read(ReplicaQuery query, MemoryRecallReply reply, int terms, bool requireAllRecords)
     {
         if (RecallWire.Read(reply.Items, terms) is not { } items || RecallWire.Read(reply.Scopes, terms) is not { } scopes)
         {
@@ -179,9 +179,9 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
             new Dictionary<string, Candidate>(StringComparer.Ordinal),
             new Dictionary<string, ReadOnlyMemory<byte>>(StringComparer.Ordinal)
         );
-        foreach (var received in reply.Candidates.Take(MemoryLimits.MaxFound * 2))
+        foreach (var received in reply.Candidates.Take(MemoryLimits.MaxResults * 2))
         {
-            if (received.Envelope.IsEmpty && isWhole)
+            if (received.Envelope.IsEmpty && requireAllRecords)
             {
                 return null;
             }
@@ -192,18 +192,18 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
             }
         }
 
-        return new PeerAnswer(query, new RecallAnswer(items, scopes, [.. candidates.Values]), records);
+        return new PeerResult(query, new RecallResult(items, scopes, [.. candidates.Values]), records);
     }
 
-    private Task<MemoryRecallReply?> AskAsync(HolderQuery query, MemoryRecallRequest question, int records, CancellationToken cancellationToken)
+    private Task<MemoryRecallReply?> QueryAsync(ReplicaQuery query, MemoryRecallRequest baseRequest, int records, CancellationToken cancellationToken)
     {
-        var request = question.Clone();
+        var request = baseRequest.Clone();
         request.Vnodes.AddRange(query.Vnodes.Select(vnode => (uint)vnode));
         request.Uncounted.AddRange(query.Uncounted.Select(vnode => (uint)vnode));
         request.Searched.AddRange(query.Searched);
         request.Enclosed = (uint)records;
-        return query.Peer == services.Self
-            ? Task.Run<MemoryRecallReply?>(() => services.Held.Search(request, cancellationToken), cancellationToken)
-            : calls.RecallAsync(query.Peer, request, cancellationToken);
+        return query.Peer == services.LocalPeerId
+            ? Task.Run<MemoryRecallReply?>(() => services.LocalReplicas.Search(request, cancellationToken), cancellationToken)
+            : replicaClient.RecallAsync(query.Peer, request, cancellationToken);
     }
 }

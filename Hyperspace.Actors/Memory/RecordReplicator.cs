@@ -8,79 +8,79 @@ namespace Hyperspace.Actors.Memory;
 
 /// <summary>Replicates this peer's own records to the replica peers of their vnodes.</summary>
 /// <param name="services">The shared memory services.</param>
-/// <param name="calls">The client for calling replica peers.</param>
-internal sealed class RecordReplicator(MemoryServices services, HolderCalls calls)
+/// <param name="replicaClient">The client for calling replica peers.</param>
+internal sealed class RecordReplicator(MemoryServices services, ReplicaClient replicaClient)
 {
     private static readonly Refusal Unreachable = new(ErrorCodes.PeerUnreachable, "The replica peer did not respond.");
 
     // Once two replicas have the records, wait only this long for the third. Replica repair delivers the records later.
-    private static readonly TimeSpan MaxWaitForLast = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LastReplicaTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>The result of replicating records.</summary>
-    /// <param name="Copies">The number of other peers that have the records on disk.</param>
+    /// <param name="ReplicaCount">The number of other peers that have the records on disk.</param>
     /// <param name="IsComplete">Whether every intended replica has the records.</param>
     /// <param name="Refusal">The refusal from a reachable replica that rejected the records, or null if no replica rejected them.</param>
-    public sealed record ReplicationResult(int Copies, bool IsComplete, Refusal? Refusal);
+    public sealed record ReplicationResult(int ReplicaCount, bool IsComplete, Refusal? Refusal);
 
     /// <summary>
     /// Returns a vnode's preference list without this peer, and the number of remote replicas that are required. The list has the replicas first, followed by
     /// their fallbacks.
     /// </summary>
-    public (IReadOnlyList<PeerId> Line, int Wanted) Holders(int vnode)
+    public (IReadOnlyList<PeerId> Line, int Wanted) GetReplicationTargets(int vnode)
     {
-        var line = services.Current.Value.Ring.LineOf(vnode);
-        var others = line.Where(peer => peer != services.Self).ToList();
-        return (others, Math.Min(others.Count, line.Take(MemoryLimits.Copies).Contains(services.Self) ? MemoryLimits.Copies - 1 : MemoryLimits.Copies));
+        var preferenceList = services.Current.Value.Ring.PreferenceList(vnode);
+        var others = preferenceList.Where(peer => peer != services.LocalPeerId).ToList();
+        return (others, Math.Min(others.Count, preferenceList.Take(MemoryLimits.ReplicationFactor).Contains(services.LocalPeerId) ? MemoryLimits.ReplicationFactor - 1 : MemoryLimits.ReplicationFactor));
     }
 
     /// <summary>Writes records to a vnode's replicas. For each replica that fails, the next peer in the preference list is used.</summary>
     public Task<ReplicationResult> PutAsync(int vnode, IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken) =>
-        ReplicateAsync(vnode, peer => calls.PutAsync(peer, records, cancellationToken), cancellationToken);
+        ReplicateAsync(vnode, peer => replicaClient.PutAsync(peer, records, cancellationToken), cancellationToken);
 
     /// <summary>Sends a vnode's replicas whichever of the given records they are missing.</summary>
-    public Task<ReplicationResult> CompleteAsync(int vnode, IReadOnlyList<string> ids, CancellationToken cancellationToken) =>
+    public Task<ReplicationResult> RepairAsync(int vnode, IReadOnlyList<string> ids, CancellationToken cancellationToken) =>
         ReplicateAsync(
             vnode,
             async peer =>
             {
-                if (await calls.MissingAsync(peer, vnode, ids, cancellationToken).ConfigureAwait(false) is not { } missing)
+                if (await replicaClient.FindMissingAsync(peer, vnode, ids, cancellationToken).ConfigureAwait(false) is not { } missing)
                 {
                     return Unreachable;
                 }
 
-                return missing.Count == 0 ? null : await calls.PutAsync(peer, services.Store.Find(null, [.. missing]), cancellationToken).ConfigureAwait(false);
+                return missing.Count == 0 ? null : await replicaClient.PutAsync(peer, services.Store.Find(null, [.. missing]), cancellationToken).ConfigureAwait(false);
             },
             cancellationToken
         );
 
     private async Task<ReplicationResult> ReplicateAsync(int vnode, Func<PeerId, Task<Refusal?>> put, CancellationToken cancellationToken)
     {
-        var (line, wanted) = Holders(vnode);
-        var ended = Channel.CreateUnbounded<Refusal?>();
-        var (next, running, copies, failed) = (0, 0, 0, false);
+        var (preferenceList, requiredCount) = GetReplicationTargets(vnode);
+        var results = Channel.CreateUnbounded<Refusal?>();
+        var (next, running, replicaCount, failed) = (0, 0, 0, false);
         Refusal? refused = null;
         while (true)
         {
-            while (next < line.Count && running + copies < wanted)
+            while (next < preferenceList.Count && running + replicaCount < requiredCount)
             {
                 running++;
-                _ = RunAsync(line[next++]);
+                _ = RunAsync(preferenceList[next++]);
             }
 
             if (running == 0)
             {
-                return new ReplicationResult(copies, !failed && copies == wanted, refused);
+                return new ReplicationResult(replicaCount, !failed && replicaCount == requiredCount, refused);
             }
 
-            var isEnough = copies >= MemoryLimits.Acknowledgements;
-            var one = ended.Reader.ReadAsync(cancellationToken).AsTask();
-            if (isEnough && await Task.WhenAny(one, Task.Delay(MaxWaitForLast, services.Time, cancellationToken)).ConfigureAwait(false) != one)
+            var hasQuorum = replicaCount >= MemoryLimits.WriteQuorum;
+            var nextResult = results.Reader.ReadAsync(cancellationToken).AsTask();
+            if (hasQuorum && await Task.WhenAny(nextResult, Task.Delay(LastReplicaTimeout, services.Time, cancellationToken)).ConfigureAwait(false) != nextResult)
             {
-                return new ReplicationResult(copies, false, refused);
+                return new ReplicationResult(replicaCount, false, refused);
             }
 
-            var refusal = await one.ConfigureAwait(false);
-            (running, copies, failed) = (running - 1, copies + (refusal is null ? 1 : 0), failed || refusal is not null);
+            var refusal = await nextResult.ConfigureAwait(false);
+            (running, replicaCount, failed) = (running - 1, replicaCount + (refusal is null ? 1 : 0), failed || refusal is not null);
             refused = refusal is { Code: not ErrorCodes.PeerUnreachable } ? refusal : refused;
         }
 
@@ -97,7 +97,7 @@ internal sealed class RecordReplicator(MemoryServices services, HolderCalls call
             }
             finally
             {
-                ended.Writer.TryWrite(refusal);
+                results.Writer.TryWrite(refusal);
             }
         }
     }

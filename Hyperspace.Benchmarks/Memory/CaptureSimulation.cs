@@ -23,9 +23,9 @@ internal static class CaptureSimulation
         int CountCaptured(IEnumerable<RingMember> attackers, Uptimes uptimes)
         {
             var all = honest.Concat(attackers).ToList();
-            var members = Membership.Empty.Next([.. all.Select(member => member.Peer)], uptimes, _ => 0.5).Of(all);
-            var ring = PlacementRing.Of(members, weights);
-            return Enumerable.Range(0, MemoryLimits.Vnodes).Count(vnode => ring.LineOf(vnode).Take(MemoryLimits.Copies).All(keys.Contains));
+            var members = RingMembership.Empty.Next([.. all.Select(member => member.Peer)], uptimes, _ => 0.5).SelectMembers(all);
+            var ring = PlacementRing.Create(members, weights);
+            return Enumerable.Range(0, MemoryLimits.VnodeCount).Count(vnode => ring.PreferenceList(vnode).Take(MemoryLimits.ReplicationFactor).All(keys.Contains));
         }
 
         // // Find the fewest identities that capture half of all vnodes. This is the median number needed to capture any one vnode.
@@ -33,12 +33,12 @@ internal static class CaptureSimulation
         while (high - low > 1)
         {
             var middle = (low + high) / 2;
-            (low, high) = 2 * CountCaptured(sybils.Take(middle), Uptimes.Empty) < MemoryLimits.Vnodes ? (middle, high) : (low, middle);
+            (low, high) = 2 * CountCaptured(sybils.Take(middle), Uptimes.Empty) < MemoryLimits.VnodeCount ? (middle, high) : (low, middle);
         }
 
         var honestUptimes = CreateProvenUptimes(honest);
         var allUptimes = CreateProvenUptimes([.. honest, .. sybils]);
-        var unit = $"of {MemoryLimits.Vnodes}";
+        var unit = $"of {MemoryLimits.VnodeCount}";
         return
         [
             new Figure($"Sybil identities needed to capture a chosen vnode among {Honest} peers, without the membership rules", high, "", 300, "expected"),

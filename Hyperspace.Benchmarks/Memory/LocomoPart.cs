@@ -20,7 +20,7 @@ internal static partial class LocomoPart
     private static readonly int[] Cutoffs = [1, 5, 10, 25];
 
     // // A response that took this long has timed out waiting for the embedding model.
-    private static readonly TimeSpan EmbedderTimeoutThreshold = NoteReader.Patience * 0.9;
+    private static readonly TimeSpan EmbedderTimeoutThreshold = NoteReranker.RerankTimeout * 0.9;
 
     /// <summary>Runs the benchmark on every conversation in the folder.</summary>
     /// <param name="data">The folder that contains the conversations.</param>
@@ -31,7 +31,7 @@ internal static partial class LocomoPart
     {
         var (network, single, questions, late) = (new double[Cutoffs.Length], new double[Cutoffs.Length], 0, 0);
         using var stemmer = new Stemmer();
-        var words = new NoteWords(stemmer);
+        var words = new NoteTokenizer(stemmer);
         foreach (var file in data.GetFiles("*.json", SearchOption.AllDirectories).OrderBy(file => file.Name, StringComparer.Ordinal))
         {
             var conversation = Conversation.Read(StrictJson.ParseNode(await File.ReadAllTextAsync(file.FullName, cancellationToken))!);
@@ -60,10 +60,10 @@ internal static partial class LocomoPart
                 var note = new NoteInfo
                 {
                     Id = turn.Id,
-                    Scope = MemoryScope.OfShared("", new(turn.Session)),
+                    Scope = MemoryScope.ForSharedNotes("", new(turn.Session)),
                     Seq = ++seq,
                 };
-                index.Add(note, words.Count(turn.Text));
+                index.Add(note, words.CountWords(turn.Text));
             }
 
             foreach (var question in conversation.Questions)
@@ -79,7 +79,7 @@ internal static partial class LocomoPart
 
                 late += tries == MaxTries ? 1 : 0;
                 Add(network, [.. found.Select(id => turnIds[id])], question);
-                var terms = words.OfQuestion(question.Text);
+                var terms = words.GetQueryTerms(question.Text);
                 Add(single, [.. index.Search(terms, _ => true, Cutoffs[^1]).Rank(Cutoffs[^1]).Select(ranked => ranked.Candidate.Id)], question);
             }
 

@@ -20,15 +20,15 @@ internal static class NoteSeeder
     public static async Task WriteAsync(IReadOnlyList<string> directories, IReadOnlyList<(string Session, IReadOnlyList<string> Notes)> sessions)
     {
         var identities = directories.Select(directory => IdentityStore.LoadOrCreate(directory, TimeProvider.System)).ToList();
-        var ring = PlacementRing.Of([.. identities.Select(identity => new RingMember(identity.PeerId, null))]);
+        var ring = PlacementRing.Create([.. identities.Select(identity => new RingMember(identity.PeerId, null))]);
         var stores = identities.Zip(directories).ToDictionary(peer => peer.First.PeerId, peer => new NoteStore(peer.Second));
         var clock = new HybridClock(TimeProvider.System);
         await Parallel.ForEachAsync(Enumerable.Range(0, sessions.Count), async (i, _) =>
         {
             var author = identities[i % identities.Count];
-            var scope = MemoryScope.OfShared(author.PeerId.ToString(), new(sessions[i].Session));
+            var scope = MemoryScope.ForSharedNotes(author.PeerId.ToString(), new(sessions[i].Session));
             var notes = sessions[i].Notes.Select((text, index) => Seal(author, scope, (ulong)index + 1, sessions[i].Session, text, clock)).ToList();
-            var replicaWrites = ring.LineOf(scope.Vnode).Take(MemoryLimits.Copies).Select(replica => stores[replica].WriteAsync(new(scope.Vnode, notes, [])));
+            var replicaWrites = ring.PreferenceList(scope.Vnode).Take(MemoryLimits.ReplicationFactor).Select(replica => stores[replica].WriteAsync(new(scope.Vnode, notes, [])));
             await Task.WhenAll(replicaWrites.Append(stores[author.PeerId].WriteAsync(new(null, notes, []))));
         });
         await Task.WhenAll(stores.Values.Select(store => store.DisposeAsync().AsTask()));

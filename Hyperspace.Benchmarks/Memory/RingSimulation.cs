@@ -56,11 +56,11 @@ internal sealed class RingSimulation
     private readonly Random _random;
     private readonly PlacementPolicy _policy;
     private readonly HashSet<PeerId> _online = [];
-    private readonly HashSet<PeerId>[] _copies = [.. Enumerable.Range(0, MemoryLimits.Vnodes).Select(_ => new HashSet<PeerId>())];
+    private readonly HashSet<PeerId>[] _copies = [.. Enumerable.Range(0, MemoryLimits.VnodeCount).Select(_ => new HashSet<PeerId>())];
     private readonly Dictionary<PeerId, ulong[]> _weights = [];
-    private HolderTable _table = HolderTable.Empty;
+    private ReplicaTable _table = ReplicaTable.Empty;
     private Uptimes _uptimes = Uptimes.Empty;
-    private Membership _membership = Membership.Empty;
+    private RingMembership _membership = RingMembership.Empty;
     private PlacementRing _ring = PlacementRing.Empty;
     private int _next;
 
@@ -94,7 +94,7 @@ internal sealed class RingSimulation
         }
 
         simulation.UpdatePlacement();
-        for (var vnode = 0; vnode < MemoryLimits.Vnodes; vnode++)
+        for (var vnode = 0; vnode < MemoryLimits.VnodeCount; vnode++)
         {
             simulation._copies[vnode].UnionWith(simulation.GetReplicas(vnode));
         }
@@ -111,15 +111,15 @@ internal sealed class RingSimulation
             unreachable += _copies.Count(copies => copies.Count > 0 && !copies.Overlaps(_online));
             UpdatePlacement();
             copied += Repair();
-            var held = Enumerable.Range(0, MemoryLimits.Vnodes).SelectMany(GetReplicas).CountBy(peer => peer).Max(peer => peer.Value);
-            maxLoadRatio += (double)held * _ring.Members.Count / (MemoryLimits.Vnodes * MemoryLimits.Copies);
+            var held = Enumerable.Range(0, MemoryLimits.VnodeCount).SelectMany(GetReplicas).CountBy(peer => peer).Max(peer => peer.Value);
+            maxLoadRatio += (double)held * _ring.Members.Count / (MemoryLimits.VnodeCount * MemoryLimits.ReplicationFactor);
             (members, online) = (members + _ring.Members.Count, online + _online.Count);
         }
 
         return new RingOutcome(
             _copies.Count(copies => copies.Count == 0),
-            (double)unreachable / (steps * MemoryLimits.Vnodes),
-            (double)copied / MemoryLimits.Vnodes / days,
+            (double)unreachable / (steps * MemoryLimits.VnodeCount),
+            (double)copied / MemoryLimits.VnodeCount / days,
             maxLoadRatio / steps,
             (double)members / steps,
             (double)online / steps
@@ -130,27 +130,27 @@ internal sealed class RingSimulation
     {
         _time.Run((long)StepInterval.TotalMilliseconds);
         var now = _time.GetUtcNow();
-        foreach (var peer in _online.Where(peer => !_table.Holders.ContainsKey(peer)))
+        foreach (var peer in _online.Where(peer => !_table.Replicas.ContainsKey(peer)))
         {
             _table = _table.With(
-                new Holder(peer, null, new HybridTime((ulong)now.ToUnixTimeMilliseconds(), 0), now, ImmutableDictionary<int, VnodeContent>.Empty)
+                new ReplicaPeer(peer, null, new HybridTime((ulong)now.ToUnixTimeMilliseconds(), 0), now, ImmutableDictionary<int, VnodeContent>.Empty)
             );
         }
 
-        _table = _table.Refreshed(_online, now, MaxAbsence, _ => []);
+        _table = _table.Refresh(_online, now, MaxAbsence, _ => []);
         if (_policy != PlacementPolicy.AllPeers)
         {
-            _uptimes = _uptimes.Watched(Observer, [.. _table.Holders.Keys], now, MaxAbsence);
-            _membership = _membership.Next([.. _table.Holders.Keys], _uptimes, _ => 0.5);
+            _uptimes = _uptimes.Observe(Observer, [.. _table.Replicas.Keys], now, MaxAbsence);
+            _membership = _membership.Next([.. _table.Replicas.Keys], _uptimes, _ => 0.5);
         }
     }
 
     private void UpdatePlacement()
     {
-        var members = _membership.Of(_table.Holders.Keys.Select(peer => new RingMember(peer, null)));
+        var members = _membership.SelectMembers(_table.Replicas.Keys.Select(peer => new RingMember(peer, null)));
         if (!members.SequenceEqual(_ring.Members))
         {
-            _ring = PlacementRing.Of(members, _weights);
+            _ring = PlacementRing.Create(members, _weights);
         }
     }
 
@@ -158,7 +158,7 @@ internal sealed class RingSimulation
     private int Repair()
     {
         var copied = 0;
-        for (var vnode = 0; vnode < MemoryLimits.Vnodes; vnode++)
+        for (var vnode = 0; vnode < MemoryLimits.VnodeCount; vnode++)
         {
             var (copies, replicas) = (_copies[vnode], GetReplicas(vnode).ToList());
             if (copies.Overlaps(_online))
@@ -168,7 +168,7 @@ internal sealed class RingSimulation
 
             if (replicas.TrueForAll(copies.Contains))
             {
-                var retainingPeers = _policy == PlacementPolicy.ReplicasOnly ? replicas : _ring.LineOf(vnode);
+                var retainingPeers = _policy == PlacementPolicy.ReplicasOnly ? replicas : _ring.PreferenceList(vnode);
                 copies.RemoveWhere(peer => _online.Contains(peer) && !retainingPeers.Contains(peer));
             }
         }
@@ -176,7 +176,7 @@ internal sealed class RingSimulation
         return copied;
     }
 
-    private IEnumerable<PeerId> GetReplicas(int vnode) => _ring.LineOf(vnode).Take(MemoryLimits.Copies);
+    private IEnumerable<PeerId> GetReplicas(int vnode) => _ring.PreferenceList(vnode).Take(MemoryLimits.ReplicationFactor);
 
     private void Join(PeerId peer, PeerKind kind)
     {

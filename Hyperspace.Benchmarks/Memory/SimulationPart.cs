@@ -95,10 +95,10 @@ internal static class SimulationPart
     private static double GetAnnouncementMegabytesPerDay(RingOutcome outcome)
     {
         using var keys = KeyPair.FromSeed(new byte[32]);
-        var held = (int)Math.Round(MemoryLimits.Vnodes * MemoryLimits.Copies / outcome.Online);
-        var announcement = Announcements.Seal(
+        var held = (int)Math.Round(MemoryLimits.VnodeCount * MemoryLimits.ReplicationFactor / outcome.Online);
+        var announcement = ReplicaAnnouncements.Seal(
             new PeerIdentity(keys, Secp256k1Wallet.FromPrivateKey([.. Enumerable.Repeat((byte)1, 32)]), new IdentityBinding()),
-            Enumerable.Range(0, held).Select(i => KeyValuePair.Create(i * 100 % MemoryLimits.Vnodes, new VnodeContent(1000, ulong.MaxValue))),
+            Enumerable.Range(0, held).Select(i => KeyValuePair.Create(i * 100 % MemoryLimits.VnodeCount, new VnodeContent(1000, ulong.MaxValue))),
             [Multiaddr.Parse("/ip4/203.0.113.7/tcp/7420")],
             new HybridTime(1_800_000_000_000, 0)
         );

@@ -97,7 +97,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             await notes.GrantAsync(grant, DateTimeOffset.UnixEpoch);
             PeerFormats.CreateStoreMirrors(next.DataDirectory, Assert.Fail).CatchUp(term.Database, default);
             await using var there = new NoteStore(next.DataDirectory);
-            Assert.Equal([grant], there.Grants());
+            Assert.Equal([grant], there.GetGrants());
         }
 
         using (var writer = LedgerFile.Shared.WriterFor(term, Akka.Event.NoLogger.Instance)!())
@@ -159,7 +159,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         }
 
         await Assert.ThrowsAsync<DatabaseException>(() => notes.GrantAsync(new StorageGrant("buyer", 1, DateTimeOffset.MaxValue), DateTimeOffset.UnixEpoch));
-        Assert.Empty(notes.Grants());
+        Assert.Empty(notes.GetGrants());
     }
 
     [ThoroughFact]

@@ -17,18 +17,18 @@ public sealed class MembershipTests : IDisposable
     [Fact]
     public void Peer_qualifies_after_a_day_of_uptime_and_is_disqualified_when_mostly_offline()
     {
-        var uptime = new Uptime().After(TimeSpan.FromHours(23), isPresent: true);
+        var uptime = new Uptime().Advance(TimeSpan.FromHours(23), isPresent: true);
         Assert.False(uptime.IsProven(wasProven: false));
-        uptime = uptime.After(TimeSpan.FromHours(1), isPresent: true);
+        uptime = uptime.Advance(TimeSpan.FromHours(1), isPresent: true);
         Assert.True(uptime.IsProven(wasProven: false));
 
         // // The peer is offline for one night in a week.
-        uptime = uptime.After(TimeSpan.FromDays(6), isPresent: true).After(TimeSpan.FromHours(12), isPresent: false);
+        uptime = uptime.Advance(TimeSpan.FromDays(6), isPresent: true).Advance(TimeSpan.FromHours(12), isPresent: false);
         Assert.True(uptime.IsProven(wasProven: false));
-        uptime = uptime.After(TimeSpan.FromHours(30), isPresent: false);
+        uptime = uptime.Advance(TimeSpan.FromHours(30), isPresent: false);
         Assert.True(uptime.IsProven(wasProven: true));
         Assert.False(uptime.IsProven(wasProven: false));
-        Assert.False(uptime.After(TimeSpan.FromDays(1), isPresent: false).IsProven(wasProven: true));
+        Assert.False(uptime.Advance(TimeSpan.FromDays(1), isPresent: false).IsProven(wasProven: true));
     }
 
     [Property]
@@ -38,43 +38,43 @@ public sealed class MembershipTests : IDisposable
         foreach (var (minutes, isPresent) in steps)
         {
             var step = TimeSpan.FromMinutes(minutes % 240);
-            whole = whole.After(step, isPresent);
-            halves = halves.After(step / 2, isPresent).After(step / 2, isPresent);
-            Assert.InRange(whole.Watched, TimeSpan.Zero, Uptime.Window);
-            Assert.InRange(whole.Present, TimeSpan.Zero, whole.Watched);
+            whole = whole.Advance(step, isPresent);
+            halves = halves.Advance(step / 2, isPresent).Advance(step / 2, isPresent);
+            Assert.InRange(whole.Observed, TimeSpan.Zero, Uptime.Window);
+            Assert.InRange(whole.Online, TimeSpan.Zero, whole.Observed);
         }
 
         // // Decay within a step of up to four hours changes the share by at most 0.01.
-        Assert.Equal(whole.Share, halves.Share, 0.01);
+        Assert.Equal(whole.Availability, halves.Availability, 0.01);
     }
 
     [Fact]
     public void Unqualified_peers_are_excluded_once_enough_qualify_even_if_a_few_leave()
     {
         var peers = Enumerable.Range(0, 60).Select(Peer).ToList();
-        var uptimes = Steadily(peers[..Membership.Enough]);
-        var before = Membership.Empty.Next(peers[1..], uptimes, _ => 0.5);
-        Assert.Equal(59, before.Of(Members(peers[1..])).Count);
+        var uptimes = Steadily(peers[..RingMembership.MinProvenPeers]);
+        var before = RingMembership.Empty.Next(peers[1..], uptimes, _ => 0.5);
+        Assert.Equal(59, before.SelectMembers(Members(peers[1..])).Count);
 
         var enough = before.Next(peers, uptimes, _ => 0.5);
-        Assert.Equal(peers[..Membership.Enough].Order(), enough.Of(Members(peers)).Select(member => member.Peer));
+        Assert.Equal(peers[..RingMembership.MinProvenPeers].Order(), enough.SelectMembers(Members(peers)).Select(member => member.Peer));
         enough = enough.Next(peers[5..], uptimes, _ => 0.5);
-        Assert.Equal(Membership.Enough - 5, enough.Of(Members(peers[5..])).Count);
-        Assert.Equal(49, enough.Next(peers[11..], uptimes, _ => 0.5).Of(Members(peers[11..])).Count);
+        Assert.Equal(RingMembership.MinProvenPeers - 5, enough.SelectMembers(Members(peers[5..])).Count);
+        Assert.Equal(49, enough.Next(peers[11..], uptimes, _ => 0.5).SelectMembers(Members(peers[11..])).Count);
     }
 
     [Fact]
     public void Peer_with_a_low_reputation_is_excluded_until_it_clearly_recovers()
     {
         var peers = Enumerable.Range(0, 4).Select(Peer).ToList();
-        Membership After(Membership before, double reputation) => before.Next(peers, Uptimes.Empty, peer => peer == peers[2].ToString() ? reputation : 0.5);
-        bool Holds(Membership membership) => membership.Of(Members(peers)).Any(member => member.Peer == peers[2]);
+        RingMembership After(RingMembership before, double reputation) => before.Next(peers, Uptimes.Empty, peer => peer == peers[2].ToString() ? reputation : 0.5);
+        bool Holds(RingMembership membership) => membership.SelectMembers(Members(peers)).Any(member => member.Peer == peers[2]);
 
-        var membership = After(Membership.Empty, 0.26);
+        var membership = After(RingMembership.Empty, 0.26);
         Assert.True(Holds(membership));
         membership = After(membership, 0.2);
         Assert.False(Holds(membership));
-        Assert.Equal(3, membership.Of(Members(peers)).Count);
+        Assert.Equal(3, membership.SelectMembers(Members(peers)).Count);
         membership = After(membership, 0.26);
         Assert.False(Holds(membership));
         Assert.True(Holds(After(membership, 0.34)));
@@ -85,20 +85,20 @@ public sealed class MembershipTests : IDisposable
     {
         var (self, other, gone) = (Peer(1), Peer(2), Peer(3));
         var now = MemoryPeer.Now;
-        var uptimes = Uptimes.Empty.Resumed(self, now, MaxAbsence);
+        var uptimes = Uptimes.Empty.Resume(self, now, MaxAbsence);
 
         // // All online peers have announced themselves after 15 minutes.
         now += MaxAbsence;
         uptimes = Watch(uptimes, TimeSpan.FromDays(2), self, [other, gone], ref now);
         uptimes = Watch(uptimes, TimeSpan.FromHours(12), self, [other], ref now);
-        Assert.Equal(1, uptimes.Of(other).Share, 1e-6);
-        Assert.Equal(0.8, uptimes.Of(gone).Share, 1e-6);
+        Assert.Equal(1, uptimes.Get(other).Availability, 1e-6);
+        Assert.Equal(0.8, uptimes.Get(gone).Availability, 1e-6);
 
         now += TimeSpan.FromDays(1);
-        var awake = uptimes.Watched(self, [], now, MaxAbsence);
-        Assert.Equal(uptimes.Of(other), awake.Of(other));
-        Assert.Equal(2.5 / 3.5, awake.Of(self).Share, 1e-6);
-        Assert.Equal(awake.Peers, awake.Watched(self, [], now + (MaxAbsence / 2), MaxAbsence).Peers);
+        var awake = uptimes.Observe(self, [], now, MaxAbsence);
+        Assert.Equal(uptimes.Get(other), awake.Get(other));
+        Assert.Equal(2.5 / 3.5, awake.Get(self).Availability, 1e-6);
+        Assert.Equal(awake.Peers, awake.Observe(self, [], now + (MaxAbsence / 2), MaxAbsence).Peers);
     }
 
     [Fact]
@@ -127,23 +127,23 @@ public sealed class MembershipTests : IDisposable
         var known = Enumerable.Range(1, 5).Select(Peer).ToList();
         var uptimes = Steadily([self, .. known]) with { Until = now };
         var crowd = Enumerable.Range(10, Uptimes.MaxPeers).Select(Peer).ToList();
-        var after = uptimes.Watched(self, [.. known, .. crowd], now.AddMinutes(5), MaxAbsence);
+        var after = uptimes.Observe(self, [.. known, .. crowd], now.AddMinutes(5), MaxAbsence);
         Assert.Equal(Uptimes.MaxPeers, after.Peers.Count);
-        Assert.All(known.Append(self), peer => Assert.Equal(Steady, after.Of(peer)));
+        Assert.All(known.Append(self), peer => Assert.Equal(Steady, after.Get(peer)));
     }
 
     [Fact]
     public void Attacker_cannot_capture_a_vnode_with_chosen_keys()
     {
-        var honest = Enumerable.Range(0, 40).Select(i => new RingMember(Peer(i), RingMember.RangeOf(IPAddress.Parse($"9.9.{i}.9")))).ToList();
+        var honest = Enumerable.Range(0, 40).Select(i => new RingMember(Peer(i), RingMember.GetAddressRange(IPAddress.Parse($"9.9.{i}.9")))).ToList();
         var keys = Enumerable.Range(1000, 1000).Select(Peer).ToList();
         var uptimes = Steadily(honest.Select(member => member.Peer));
         List<PeerId> HoldersOf(int vnode, IEnumerable<RingMember> crowd, Uptimes seen)
         {
             var all = honest.Concat(crowd).ToList();
-            var members = Membership.Empty.Next([.. all.Select(member => member.Peer)], seen, _ => 0.5).Of(all);
-            var holders = PlacementRing.Of(members).LineOf(vnode).Take(MemoryLimits.Copies).ToList();
-            Assert.Equal(MemoryLimits.Copies, holders.Count);
+            var members = RingMembership.Empty.Next([.. all.Select(member => member.Peer)], seen, _ => 0.5).SelectMembers(all);
+            var holders = PlacementRing.Create(members).PreferenceList(vnode).Take(MemoryLimits.ReplicationFactor).ToList();
+            Assert.Equal(MemoryLimits.ReplicationFactor, holders.Count);
             return holders;
         }
 
@@ -166,7 +166,7 @@ public sealed class MembershipTests : IDisposable
         for (var end = now + time; now < end; )
         {
             now += TimeSpan.FromMinutes(10);
-            uptimes = uptimes.Watched(self, others, now, MaxAbsence);
+            uptimes = uptimes.Observe(self, others, now, MaxAbsence);
         }
 
         return uptimes;

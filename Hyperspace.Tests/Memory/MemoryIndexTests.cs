@@ -12,10 +12,10 @@ public class MemoryIndexTests
     [Fact]
     public void Terms_are_stemmed_ignore_case_and_accents_and_use_bigrams_for_CJK_text()
     {
-        Assert.Equal(MemoryPeer.Words.OfQuestion("Cafés RUNNING"), MemoryPeer.Words.OfQuestion("cafe runs"));
-        Assert.Empty(MemoryPeer.Words.OfQuestion("What is the ...?"));
-        Assert.Subset(MemoryPeer.Words.Count("我喜欢吃苹果和香蕉").Terms.Keys.ToHashSet(), MemoryPeer.Words.OfQuestion("苹果").ToHashSet());
-        Assert.Equal(3, MemoryPeer.Words.Count("ship, ships and 汉 the").Length);
+        Assert.Equal(MemoryPeer.Words.GetQueryTerms("Cafés RUNNING"), MemoryPeer.Words.GetQueryTerms("cafe runs"));
+        Assert.Empty(MemoryPeer.Words.GetQueryTerms("What is the ...?"));
+        Assert.Subset(MemoryPeer.Words.CountWords("我喜欢吃苹果和香蕉").Terms.Keys.ToHashSet(), MemoryPeer.Words.GetQueryTerms("苹果").ToHashSet());
+        Assert.Equal(3, MemoryPeer.Words.CountWords("ship, ships and 汉 the").Length);
     }
 
     [Fact]
@@ -26,12 +26,12 @@ public class MemoryIndexTests
         Add(index, "b", 2, "In Lisbon, from an old man.");
         Add(index, "c", 3, "Nice weather today.");
         Add(index, "d", 9, "Nothing of the kind.", "s2");
-        var answer = index.Search(MemoryPeer.Words.OfQuestion("Who sold the bicycle?"), _ => true, 10);
+        var answer = index.Search(MemoryPeer.Words.GetQueryTerms("Who sold the bicycle?"), _ => true, 10);
         Assert.Equal(["b", "a", "c"], answer.Rank(10).Select(ranked => ranked.Candidate.Id));
         Assert.Equal(0.5, answer.Rank(10)[0].Score);
-        Assert.Equal(1, index.Search(MemoryPeer.Words.OfQuestion("Where did you buy the bicycle?"), _ => true, 10).Rank(10)[0].Score);
+        Assert.Equal(1, index.Search(MemoryPeer.Words.GetQueryTerms("Where did you buy the bicycle?"), _ => true, 10).Rank(10)[0].Score);
         index.Remove("a");
-        Assert.Empty(index.Search(MemoryPeer.Words.OfQuestion("bicycle"), _ => true, 10).Candidates);
+        Assert.Empty(index.Search(MemoryPeer.Words.GetQueryTerms("bicycle"), _ => true, 10).Candidates);
     }
 
     /// <summary>After any sequence of additions and removals, the index behaves like a new index that contains only the remaining notes.</summary>
@@ -63,8 +63,8 @@ public class MemoryIndexTests
         }
 
         return Same(
-            index.Search(MemoryPeer.Words.OfQuestion("ship in a storm"), _ => true, 100),
-            fresh.Search(MemoryPeer.Words.OfQuestion("ship in a storm"), _ => true, 100)
+            index.Search(MemoryPeer.Words.GetQueryTerms("ship in a storm"), _ => true, 100),
+            fresh.Search(MemoryPeer.Words.GetQueryTerms("ship in a storm"), _ => true, 100)
         );
     }
 
@@ -81,10 +81,10 @@ public class MemoryIndexTests
             Add(parts[scope % 5], $"{i}", (ulong)i + 1, text, $"s{scope}");
         }
 
-        var question = MemoryPeer.Words.OfQuestion("captain and gulls on the ice");
+        var question = MemoryPeer.Words.GetQueryTerms("captain and gulls on the ice");
         return Same(
             whole.Search(question, _ => true, 100),
-            RecallAnswer.Merge([.. parts.Select(part => part.Search(question, _ => true, 100))], question.Count)
+            RecallResult.Merge([.. parts.Select(part => part.Search(question, _ => true, 100))], question.Count)
         );
     }
 
@@ -100,7 +100,7 @@ public class MemoryIndexTests
         left.ForEach(note => Add(fresh, note.Id, note.Seq, note.Text, note.Scope));
         Add(index, "new", 5, "A ship of ice.", "s5");
         Add(fresh, "new", 5, "A ship of ice.", "s5");
-        var question = MemoryPeer.Words.OfQuestion("captain and gulls on the ice");
+        var question = MemoryPeer.Words.GetQueryTerms("captain and gulls on the ice");
         Assert.True(Same(index.Search(question, _ => true, notes.Count), fresh.Search(question, _ => true, notes.Count)));
     }
 
@@ -111,7 +111,7 @@ public class MemoryIndexTests
     public bool Vnodes_outside_the_query_do_not_affect_results(int seed)
     {
         var (random, whole, asked, counted) = (new Random(seed), new MemoryIndex(), new MemoryIndex(), new MemoryIndex());
-        var vnodes = Enumerable.Range(0, 12).ToDictionary(scope => scope, scope => MemoryScope.OfShared("author", new($"s{scope}")).Vnode);
+        var vnodes = Enumerable.Range(0, 12).ToDictionary(scope => scope, scope => MemoryScope.ForSharedNotes("author", new($"s{scope}")).Vnode);
         for (var i = 0; i < 80; i++)
         {
             var (scope, text) = (random.Next(12), Text(random));
@@ -122,15 +122,15 @@ public class MemoryIndexTests
         }
 
         whole.Clear(vnodes[8]);
-        var question = MemoryPeer.Words.OfQuestion("captain and gulls on the ice");
+        var question = MemoryPeer.Words.GetQueryTerms("captain and gulls on the ice");
         var some = new QueriedVnodes([vnodes[0], vnodes[1], vnodes[2], vnodes[3]], [vnodes[4], vnodes[5], vnodes[6], vnodes[7]]);
         var answer = whole.Search(question, some, _ => true, 100, CancellationToken.None);
         return Same(answer, counted.Search(question, _ => true, 100) with { Candidates = asked.Search(question, _ => true, 100).Candidates });
     }
 
-    private static bool Same(RecallAnswer a, RecallAnswer b) =>
+    private static bool Same(RecallResult a, RecallResult b) =>
         (a.Items.Count, a.Items.Length, a.Scopes.Length) == (b.Items.Count, b.Items.Length, b.Scopes.Length)
-        && a.Items.WithTerm.SequenceEqual(b.Items.WithTerm)
+        && a.Items.DocumentFrequencies.SequenceEqual(b.Items.DocumentFrequencies)
         && a.Rank(100).Select(r => (r.Candidate.Id, Math.Round(r.Score, 5))).SequenceEqual(b.Rank(100).Select(r => (r.Candidate.Id, Math.Round(r.Score, 5))));
 
     private static string Text(Random random) =>
@@ -141,9 +141,9 @@ public class MemoryIndexTests
             new NoteInfo
             {
                 Id = id,
-                Scope = MemoryScope.OfShared("author", new(scope)),
+                Scope = MemoryScope.ForSharedNotes("author", new(scope)),
                 Seq = seq,
             },
-            MemoryPeer.Words.Count(text)
+            MemoryPeer.Words.CountWords(text)
         );
 }

@@ -13,16 +13,16 @@ internal static class MemoryPeer
     public static readonly DateTimeOffset Now = new(2026, 12, 1, 12, 0, 0, TimeSpan.Zero);
 
     /// <summary>The tokenizer. All tests share one instance, because stemming is deterministic.</summary>
-    public static NoteWords Words { get; } = new(new Stemmer());
+    public static NoteTokenizer Words { get; } = new(new Stemmer());
 
     /// <summary>Creates a peer's collection of local notes.</summary>
     /// <param name="stored">The envelopes that are already stored.</param>
-    public static OwnNotes Notes(params IReadOnlyList<SignedEnvelope> stored) =>
+    public static LocalNotes Notes(params IReadOnlyList<SignedEnvelope> stored) =>
         new(RatingsTests.Who(1), new HybridClock(new FakeTimeProvider(Now)), Key(), Words, stored);
 
     /// <summary>Creates an empty set of shared records.</summary>
     public static MemorySet Set() => new(Words, item => item.Item.Open, new MemoryIndex());
 
     /// <summary>Creates an encryption key for private notes.</summary>
-    public static PrivateNotes Key(byte key = 7) => new([.. Enumerable.Repeat(key, 32)]);
+    public static NoteEncryption Key(byte key = 7) => new([.. Enumerable.Repeat(key, 32)]);
 }

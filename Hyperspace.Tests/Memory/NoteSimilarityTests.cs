@@ -21,32 +21,32 @@ public class NoteSimilarityTests
     [Fact]
     public void Notes_rank_by_keywords_and_similarity_and_without_keywords_only_the_nearest_match()
     {
-        var ordered = NoteSimilarity.Order(Notes, [0.1, 0.9, 0.8, 0]);
+        var ordered = NoteSimilarity.Rerank(Notes, [0.1, 0.9, 0.8, 0]);
         Assert.Equal(["b", "a", "c"], ordered.Select(note => note.Id));
         Assert.Equal(0.5, ordered[0].Score);
         Assert.All(ordered.Skip(1), note => Assert.InRange(note.Score, 0.01, 0.49));
-        Assert.Equal(["a", "b"], NoteSimilarity.Order(Notes, [null, null, null, null]).Select(note => note.Id));
-        Assert.Equal([0.5, 0.4], NoteSimilarity.Order(Notes, [null, null, null, null]).Select(note => note.Score));
-        Assert.Empty(NoteSimilarity.Order([], []));
+        Assert.Equal(["a", "b"], NoteSimilarity.Rerank(Notes, [null, null, null, null]).Select(note => note.Id));
+        Assert.Equal([0.5, 0.4], NoteSimilarity.Rerank(Notes, [null, null, null, null]).Select(note => note.Score));
+        Assert.Empty(NoteSimilarity.Rerank([], []));
     }
 
     [Fact]
     public void Note_without_an_embedding_retains_its_keyword_rank()
     {
         MemoryNote[] notes = [Note("a", "One.", 0.9), Note("b", "Two.", 0.6), Note("c", "Three.", 0.3)];
-        Assert.Equal(["a", "b", "c"], NoteSimilarity.Order(notes, [0.4, null, 0.4]).Select(note => note.Id));
-        Assert.Equal(["c", "b", "a"], NoteSimilarity.Order(notes, [0.1, null, 0.9]).Select(note => note.Id));
+        Assert.Equal(["a", "b", "c"], NoteSimilarity.Rerank(notes, [0.4, null, 0.4]).Select(note => note.Id));
+        Assert.Equal(["c", "b", "a"], NoteSimilarity.Rerank(notes, [0.1, null, 0.9]).Select(note => note.Id));
     }
 
     [Fact]
     public void Long_note_is_split_into_a_limited_number_of_parts()
     {
-        Assert.Equal(["One is here.", "Two?", "Yes!"], NoteSimilarity.PartsOf("One is here. Two? Yes!\n...\n"));
-        Assert.Equal(["今日は晴れ。", "明日は雨。"], NoteSimilarity.PartsOf("今日は晴れ。明日は雨。"));
-        var parts = NoteSimilarity.PartsOf(string.Join(' ', Enumerable.Range(0, 1000).Select(i => $"Sentence {i} is one of many.")));
+        Assert.Equal(["One is here.", "Two?", "Yes!"], NoteSimilarity.SplitIntoChunks("One is here. Two? Yes!\n...\n"));
+        Assert.Equal(["今日は晴れ。", "明日は雨。"], NoteSimilarity.SplitIntoChunks("今日は晴れ。明日は雨。"));
+        var parts = NoteSimilarity.SplitIntoChunks(string.Join(' ', Enumerable.Range(0, 1000).Select(i => $"Sentence {i} is one of many.")));
         Assert.Equal(8, parts.Count);
         Assert.All(parts, part => Assert.Equal(ModelEmbedder.MaxText, part.Length));
-        Assert.Empty(NoteSimilarity.PartsOf("..."));
+        Assert.Empty(NoteSimilarity.SplitIntoChunks("..."));
     }
 
     [Fact]
@@ -58,8 +58,8 @@ public class NoteSimilarityTests
 
         static string Asked(string question, long ann)
         {
-            var terms = MemoryPeer.Words.OfQuestion(question);
-            return NoteSimilarity.WithoutNames(question, MemoryPeer.Words, terms, new DocumentCounts(100, 1000, [ann, .. terms.Skip(1).Select(_ => 1L)]));
+            var terms = MemoryPeer.Words.GetQueryTerms(question);
+            return NoteSimilarity.RemoveCommonNames(question, MemoryPeer.Words, terms, new DocumentCounts(100, 1000, [ann, .. terms.Skip(1).Select(_ => 1L)]));
         }
     }
 
@@ -74,16 +74,16 @@ public class NoteSimilarityTests
         });
         var (time, reasons) = (new FakeTimeProvider(), new List<string>());
         using var model = new TextEmbedder(new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "stub", null));
-        var reader = new NoteReader(model, time, reasons.Add);
-        var slow = reader.OrderAsync("when can I write", Notes);
-        time.Advance(NoteReader.Patience);
+        var reader = new NoteReranker(model, time, reasons.Add);
+        var slow = reader.RerankAsync("when can I write", Notes);
+        time.Advance(NoteReranker.RerankTimeout);
         Assert.Equal(["a", "b"], (await slow).Select(note => note.Id));
 
         // // Embeddings that complete after the timeout are used for the next query.
         answer.SetResult();
-        await Eventually.TrueAsync(async () => (await reader.OrderAsync("when can I write", Notes))[0].Id == "b", 20, "the notes have been embedded");
+        await Eventually.TrueAsync(async () => (await reader.RerankAsync("when can I write", Notes))[0].Id == "b", 20, "the notes have been embedded");
         stub.Fails = true;
-        Assert.Equal(["a", "b"], (await reader.OrderAsync("when can I write", Notes)).Select(note => note.Id));
+        Assert.Equal(["a", "b"], (await reader.RerankAsync("when can I write", Notes)).Select(note => note.Id));
         Assert.Contains("the endpoint returned HTTP status 503", reasons);
     }
 
@@ -115,7 +115,7 @@ public class NoteSimilarityTests
     public void Private_notes_are_sent_only_to_a_model_on_the_local_machine(string url, bool reads)
     {
         using var model = new TextEmbedder(new ModelEndpoint(ModelWire.OpenAI, new Uri(url), "stub", null));
-        Assert.Equal(reads, new NoteReader(model, TimeProvider.System, _ => { }).ReadsPrivate);
+        Assert.Equal(reads, new NoteReranker(model, TimeProvider.System, _ => { }).CanEmbedPrivateNotes);
     }
 
     private static MemoryNote Note(string id, string content, double score) =>

@@ -16,9 +16,9 @@ public class OwnNotesTests
         var record = (ItemRecord)MemoryPeer.Notes().Decide(new MemoryCommands.Store("ses", "The password is on the fridge."), MemoryPeer.Now).Records[0];
         Assert.Null(record.Item.Open);
         Assert.DoesNotContain("fridge", System.Text.Encoding.UTF8.GetString(record.Envelope.Bytes.Span), StringComparison.Ordinal);
-        Assert.Equal("The password is on the fridge.", own.Open(record.Scope, record.Item.Sealed.Span)!.Text);
-        Assert.Null(other.Open(record.Scope, record.Item.Sealed.Span));
-        Assert.Null(own.Open(record.Scope with { Key = new string('0', 32) }, record.Item.Sealed.Span));
+        Assert.Equal("The password is on the fridge.", own.Decrypt(record.Scope, record.Item.Sealed.Span)!.Text);
+        Assert.Null(other.Decrypt(record.Scope, record.Item.Sealed.Span));
+        Assert.Null(own.Decrypt(record.Scope with { Key = new string('0', 32) }, record.Item.Sealed.Span));
 
         // // Short notes are padded to the same size.
         var shorter = (ItemRecord)MemoryPeer.Notes().Decide(new MemoryCommands.Store("ses", "No."), MemoryPeer.Now).Records[0];
@@ -50,7 +50,7 @@ public class OwnNotesTests
         var notes = MemoryPeer.Notes();
         var old = Store(notes, "The shop opens at nine.");
         var by = Store(notes, "The shop opens at ten.", old);
-        Assert.Equal(by, notes.Find(NoteId.Read(old)!.Value.EnvelopeId)!.Value.ReplacedBy);
+        Assert.Equal(by, notes.Find(NoteId.Parse(old)!.Value.EnvelopeId)!.Value.ReplacedBy);
         Assert.Equal(2, notes.Count);
         Assert.Equal(ErrorCodes.NotFound, notes.Decide(new MemoryCommands.Store("", "x", Replaces: new string('0', 67)), MemoryPeer.Now).Refusal!.Code);
     }
@@ -61,10 +61,10 @@ public class OwnNotesTests
         var notes = MemoryPeer.Notes();
         var note = notes.Decide(new MemoryCommands.Store("s", "A red balloon."), MemoryPeer.Now).Records;
         notes.Apply(note);
-        var forget = notes.Decide(new MemoryCommands.Forget(Id: NoteId.Of(note[0].Scope.Vnode, note[0].Id)));
+        var forget = notes.Decide(new MemoryCommands.Forget(Id: NoteId.Format(note[0].Scope.Vnode, note[0].Id)));
         Assert.Equal([note[0].Id], notes.Apply(forget.Records).Removed);
         Assert.Empty(notes.Apply(note).Added);
-        Assert.Empty(notes.Search(MemoryPeer.Words.OfQuestion("balloons"), NoteFilter.All, MemoryPeer.Now, 10).Private.Candidates);
+        Assert.Empty(notes.Search(MemoryPeer.Words.GetQueryTerms("balloons"), NoteFilter.All, MemoryPeer.Now, 10).Private.Candidates);
         Assert.Equal(ErrorCodes.InvalidParams, notes.Decide(new MemoryCommands.Forget()).Refusal!.Code);
         Assert.Equal(ErrorCodes.InvalidParams, notes.Decide(new MemoryCommands.Forget("x", All: true)).Refusal!.Code);
     }
@@ -73,7 +73,7 @@ public class OwnNotesTests
     public void Note_stored_after_forgetting_everything_and_restarting_is_accepted_as_new()
     {
         var (disk, notes, others) = (new Dictionary<string, SignedEnvelope>(), MemoryPeer.Notes(), MemoryPeer.Set());
-        void Do(OwnNotes own, Decision decision)
+        void Do(LocalNotes own, MemoryDecision decision)
         {
             var change = own.Apply(decision.Records);
             change.Added.ToList().ForEach(envelope => disk.Add(envelope.Id, envelope));
@@ -108,7 +108,7 @@ public class OwnNotesTests
             };
             notes.Apply(decision.Records);
             records.AddRange(decision.Records);
-            ids.AddRange(decision.Records.OfType<ItemRecord>().Select(item => NoteId.Of(item.Scope.Vnode, item.Id)));
+            ids.AddRange(decision.Records.OfType<ItemRecord>().Select(item => NoteId.Format(item.Scope.Vnode, item.Id)));
         }
 
         var (inOrder, shuffled, loaded) = (MemoryPeer.Set(), MemoryPeer.Set(), MemoryPeer.Set());
@@ -125,12 +125,12 @@ public class OwnNotesTests
     }
 
     private static IEnumerable<string> Found(MemorySet set) =>
-        set.Search(MemoryPeer.Words.OfQuestion("Which note has a 7?"), NoteFilter.All, MemoryPeer.Now, 100).Rank(100).Select(found => found.Candidate.Id);
+        set.Search(MemoryPeer.Words.GetQueryTerms("Which note has a 7?"), NoteFilter.All, MemoryPeer.Now, 100).Rank(100).Select(found => found.Candidate.Id);
 
-    private static string Store(OwnNotes notes, string content, string? replaces = null)
+    private static string Store(LocalNotes notes, string content, string? replaces = null)
     {
         var records = notes.Decide(new MemoryCommands.Store("", content, Replaces: replaces), MemoryPeer.Now).Records;
         notes.Apply(records);
-        return NoteId.Of(records[0].Scope.Vnode, records[0].Id);
+        return NoteId.Format(records[0].Scope.Vnode, records[0].Id);
     }
 }

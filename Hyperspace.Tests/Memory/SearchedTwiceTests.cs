@@ -13,7 +13,7 @@ public class SearchedTwiceTests
     public async Task Replica_searches_a_vnode_only_if_its_fingerprint_differs_from_the_callers()
     {
         await using var mesh = await MemoryMesh.StartAsync(2);
-        var vnode = NoteId.Read(await mesh.Members[0].StoreAsync("The ferry leaves at noon."))!.Value.Vnode;
+        var vnode = NoteId.Parse(await mesh.Members[0].StoreAsync("The ferry leaves at noon."))!.Value.Vnode;
         var (caller, holder) = (mesh.Members[0].Node, mesh.Members[1].Node.LocalPeer);
         var fingerprint = 0UL;
         await Eventually.TrueAsync(async () => (fingerprint = await FingerprintAsync()) != 0, what: "the replica has the note");
@@ -26,14 +26,14 @@ public class SearchedTwiceTests
         async Task<ulong> FingerprintAsync()
         {
             var announcement = await caller.CallUnaryAsync(holder, RpcMethods.MemoryHolder, default, TimeSpan.FromSeconds(20));
-            return Announcements.OpenOf(holder, announcement, DateTimeOffset.UtcNow)!.Holder.Of(vnode).Fingerprint;
+            return ReplicaAnnouncements.OpenDirect(holder, announcement, DateTimeOffset.UtcNow)!.Replica.GetContent(vnode).Fingerprint;
         }
 
         async Task<int> FoundAsync(params ulong[] searched)
         {
             var request = new MemoryRecallRequest
             {
-                Terms = { MemoryPeer.Words.OfQuestion("ferry") },
+                Terms = { MemoryPeer.Words.GetQueryTerms("ferry") },
                 Uncounted = { (uint)vnode },
                 Searched = { searched },
                 Limit = 10,

@@ -44,7 +44,7 @@ public class StorageQuotaTests
     {
         var notes = MemoryPeer.Notes();
         notes.Apply(notes.Decide(new MemoryCommands.Store("", "Tool X is broken.", ExpiresAt: MemoryPeer.Now.AddDays(1)), MemoryPeer.Now).Records);
-        var question = MemoryPeer.Words.OfQuestion("broken tools");
+        var question = MemoryPeer.Words.GetQueryTerms("broken tools");
         Assert.Single(notes.Search(question, NoteFilter.All, MemoryPeer.Now, 10).Private.Candidates);
         Assert.Empty(notes.Search(question, NoteFilter.All, MemoryPeer.Now.AddDays(1), 10).Private.Candidates);
         Assert.NotNull(notes.Decide(new MemoryCommands.Store("", "x", ExpiresAt: MemoryPeer.Now), MemoryPeer.Now).Refusal);
@@ -56,7 +56,7 @@ public class StorageQuotaTests
         var quota = new StorageQuota("self", new MemoryOptions { MaxBytes = 64 << 20, FreeBytesPerAuthor = 1 << 20 });
         var note = MemoryPeer.Notes().Decide(new MemoryCommands.Store("", "x"), MemoryPeer.Now).Records;
         var author = note[0].Scope.Author;
-        Refusal? Refused(bool isHolder = false) => quota.Refuse(note, peer => peer == "holder" || (isHolder && peer == author), MemoryPeer.Now);
+        Refusal? Refused(bool isHolder = false) => quota.CheckQuota(note, peer => peer == "holder" || (isHolder && peer == author), MemoryPeer.Now);
 
         quota.Add("holder", 20 << 20);
         quota.Add("stranger", 31 << 20);
@@ -79,7 +79,7 @@ public class StorageQuotaTests
             await store.GrantAsync(new StorageGrant("a", 1, MemoryPeer.Now.AddDays(1)), MemoryPeer.Now);
             await store.GrantAsync(new StorageGrant("b", 1, MemoryPeer.Now.AddDays(3)), MemoryPeer.Now);
             await store.GrantAsync(new StorageGrant("c", 1, MemoryPeer.Now.AddDays(3)), MemoryPeer.Now.AddDays(2));
-            Assert.Equal(["b", "c"], store.Grants().Select(grant => grant.Author).Order());
+            Assert.Equal(["b", "c"], store.GetGrants().Select(grant => grant.Author).Order());
         }
 
         directory.Delete(recursive: true);

@@ -15,9 +15,9 @@ public class VnodeMaintenanceTests
     [Fact]
     public void Unavailable_replica_delays_only_its_own_vnode()
     {
-        var (progress, now) = (new CopyProgress(Retry), MemoryPeer.Now);
-        progress.Stored(1, "a b c", isComplete: false, areAll: true);
-        progress.Stored(2, "a b d", isComplete: false, areAll: true);
+        var (progress, now) = (new ReplicaRepairTracker(Retry), MemoryPeer.Now);
+        progress.RecordReplication(1, "a b c", isComplete: false, areOnlyRecords: true);
+        progress.RecordReplication(2, "a b d", isComplete: false, areOnlyRecords: true);
         var first = progress.Begin([1, 2], HoldersOf, now)!;
         Assert.Null(progress.Begin([1, 2], HoldersOf, now));
         progress.End(first, isComplete: false, now);
@@ -34,9 +34,9 @@ public class VnodeMaintenanceTests
     [Fact]
     public void Record_that_fails_to_replicate_during_a_sync_is_retried()
     {
-        var (progress, now) = (new CopyProgress(Retry), MemoryPeer.Now);
+        var (progress, now) = (new ReplicaRepairTracker(Retry), MemoryPeer.Now);
         var attempt = progress.Begin([1], _ => "a", now)!;
-        progress.Stored(1, "a", isComplete: false, areAll: false);
+        progress.RecordReplication(1, "a", isComplete: false, areOnlyRecords: false);
         progress.End(attempt, isComplete: true, now);
         Assert.NotNull(progress.Begin([1], _ => "a", now));
     }
@@ -44,31 +44,31 @@ public class VnodeMaintenanceTests
     [Fact]
     public void Vnode_is_replicated_again_when_its_replica_set_changes()
     {
-        var (progress, now) = (new CopyProgress(Retry), MemoryPeer.Now);
-        progress.Stored(1, "a b", isComplete: true, areAll: true);
+        var (progress, now) = (new ReplicaRepairTracker(Retry), MemoryPeer.Now);
+        progress.RecordReplication(1, "a b", isComplete: true, areOnlyRecords: true);
         Assert.Null(progress.Begin([1], _ => "a b", now));
-        Assert.Equal("a b c", progress.Begin([1], _ => "a b c", now)!.Holders);
+        Assert.Equal("a b c", progress.Begin([1], _ => "a b c", now)!.Replicas);
     }
 
     [Fact]
     public void Peer_fetches_its_vnodes_and_deletes_unassigned_ones_once_all_replicas_match()
     {
         var peers = Enumerable.Range(0, 20).Select(Peer).ToList();
-        var ring = PlacementRing.Of([.. peers.Select(peer => new RingMember(peer, null))]);
-        var (line, content, more) = (ring.LineOf(17), new VnodeContent(5, 1), new VnodeContent(6, 2));
+        var ring = PlacementRing.Create([.. peers.Select(peer => new RingMember(peer, null))]);
+        var (line, content, more) = (ring.PreferenceList(17), new VnodeContent(5, 1), new VnodeContent(6, 2));
         var outside = peers.First(peer => !line.Contains(peer));
-        var table = new HolderTable(line.ToImmutableDictionary(peer => peer, peer => Holder(peer, content)));
+        var table = new ReplicaTable(line.ToImmutableDictionary(peer => peer, peer => Holder(peer, content)));
 
-        Assert.Equal([17], Maintenance(line[0], default).ToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
-        Assert.Empty(Maintenance(line[0], content).ToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
-        Assert.Empty(Maintenance(line[5], default).ToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
+        Assert.Equal([17], Maintenance(line[0], default).GetVnodesToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
+        Assert.Empty(Maintenance(line[0], content).GetVnodesToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
+        Assert.Empty(Maintenance(line[5], default).GetVnodesToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
 
         // // A peer with a leftover copy still fetches changes, so that it applies deletions even though it is not a current replica.
-        Assert.Equal([17], Maintenance(line[5], content).ToFetch(Holder(line[1], more), ring, MemoryPeer.Now));
+        Assert.Equal([17], Maintenance(line[5], content).GetVnodesToFetch(Holder(line[1], more), ring, MemoryPeer.Now));
 
-        Assert.Equal([(17, content)], Maintenance(outside, content).HandedOver(ring, table));
-        Assert.Empty(Maintenance(outside, more).HandedOver(ring, table));
-        Assert.Empty(Maintenance(line[5], content).HandedOver(ring, table));
+        Assert.Equal([(17, content)], Maintenance(outside, content).GetVnodesToDrop(ring, table));
+        Assert.Empty(Maintenance(outside, more).GetVnodesToDrop(ring, table));
+        Assert.Empty(Maintenance(line[5], content).GetVnodesToDrop(ring, table));
     }
 
     private static VnodeMaintenance Maintenance(PeerId self, VnodeContent content)
@@ -78,7 +78,7 @@ public class VnodeMaintenanceTests
         return maintenance;
     }
 
-    private static Holder Holder(PeerId peer, VnodeContent content) =>
+    private static ReplicaPeer Holder(PeerId peer, VnodeContent content) =>
         new(peer, null, default, default, ImmutableDictionary<int, VnodeContent>.Empty.Add(17, content));
 
     private static PeerId Peer(int seed) => KeyPair.FromSeed([.. BitConverter.GetBytes(seed), .. new byte[28]]).PeerId;

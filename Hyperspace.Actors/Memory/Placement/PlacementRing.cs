@@ -16,7 +16,7 @@ internal sealed record RingMember(PeerId Peer, string? Range)
     /// Returns the range that an address belongs to. Only one peer per range can host a given vnode, because an operator's addresses are usually adjacent.
     /// </summary>
     /// <returns>The first 24 bits of an IPv4 address or the first 48 bits of an IPv6 address, or null if the address is not public.</returns>
-    public static string? RangeOf(IPAddress address)
+    public static string? GetAddressRange(IPAddress address)
     {
         var plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
         return PublicAddresses.IsPublic(plain) ? Convert.ToHexStringLower(plain.GetAddressBytes(), 0, plain.GetAddressBytes().Length == 4 ? 3 : 6) : null;
@@ -29,38 +29,38 @@ internal sealed record RingMember(PeerId Peer, string? Range)
 /// </summary>
 internal sealed class PlacementRing
 {
-    private readonly PeerId[][] _lines;
+    private readonly PeerId[][] _preferenceLists;
 
     private readonly HashSet<string> _ids;
 
-    private PlacementRing(IReadOnlyList<RingMember> members, PeerId[][] lines)
+    private PlacementRing(IReadOnlyList<RingMember> members, PeerId[][] preferenceLists)
     {
-        (Members, _lines) = (members, lines);
+        (Members, _preferenceLists) = (members, preferenceLists);
         _ids = [.. members.Select(member => member.Peer.ToString())];
     }
 
     /// <summary>The ring with no members.</summary>
-    public static PlacementRing Empty { get; } = Of([]);
+    public static PlacementRing Empty { get; } = Create([]);
 
     /// <summary>The members of the ring.</summary>
     public IReadOnlyList<RingMember> Members { get; }
 
     /// <summary>Builds the ring for a set of members.</summary>
     /// <param name="members">The ring members.</param>
-    /// <param name="known">An optional cache of each peer's hashes.</param>
-    public static PlacementRing Of(IReadOnlyList<RingMember> members, Dictionary<PeerId, ulong[]>? known = null)
+    /// <param name="weightCache">An optional cache of each peer's hashes.</param>
+    public static PlacementRing Create(IReadOnlyList<RingMember> members, Dictionary<PeerId, ulong[]>? weightCache = null)
     {
         var ranges = members
             .GroupBy(member => member.Range ?? member.Peer.ToString(), StringComparer.Ordinal)
-            .Select(range => range.Select(member => (member.Peer, Weights: WeightsOf(member.Peer, known))).ToArray())
+            .Select(range => range.Select(member => (member.Peer, Weights: GetWeights(member.Peer, weightCache))).ToArray())
             .ToArray();
-        var lines = new PeerId[MemoryLimits.Vnodes][];
-        for (var vnode = 0; vnode < lines.Length; vnode++)
+        var preferenceLists = new PeerId[MemoryLimits.VnodeCount][];
+        for (var vnode = 0; vnode < preferenceLists.Length; vnode++)
         {
-            lines[vnode] = LineOf(vnode, ranges);
+            preferenceLists[vnode] = PreferenceList(vnode, ranges);
         }
 
-        return new PlacementRing(members, lines);
+        return new PlacementRing(members, preferenceLists);
     }
 
     /// <summary>Returns whether a peer is a member of the ring.</summary>
@@ -68,25 +68,25 @@ internal sealed class PlacementRing
     public bool Contains(string peer) => _ids.Contains(peer);
 
     /// <summary>Returns a vnode's preference list. The first three peers are its replicas, and the rest are fallbacks for unavailable replicas.</summary>
-    public IReadOnlyList<PeerId> LineOf(int vnode) => _lines[vnode];
+    public IReadOnlyList<PeerId> PreferenceList(int vnode) => _preferenceLists[vnode];
 
     /// <summary>Returns whether a peer is one of a vnode's replicas.</summary>
-    public bool IsHolder(PeerId peer, int vnode) => Array.IndexOf(_lines[vnode], peer) is >= 0 and < MemoryLimits.Copies;
+    public bool IsReplica(PeerId peer, int vnode) => Array.IndexOf(_preferenceLists[vnode], peer) is >= 0 and < MemoryLimits.ReplicationFactor;
 
-    private static PeerId[] LineOf(int vnode, (PeerId Peer, ulong[] Weights)[][] ranges)
+    private static PeerId[] PreferenceList(int vnode, (PeerId Peer, ulong[] Weights)[][] ranges)
     {
         // A peer that has just started is the only member.
         if (ranges.Length < 2)
         {
-            return ranges.Length == 0 ? [] : [FirstOf(vnode, ranges[0]).Peer];
+            return ranges.Length == 0 ? [] : [GetHighestWeighted(vnode, ranges[0]).Peer];
         }
 
         var best = new PriorityQueue<PeerId, ulong>();
         foreach (var range in ranges)
         {
             // Take only the best peer of each range, so that a range with many peers cannot crowd out other ranges.
-            var first = FirstOf(vnode, range);
-            if (best.Count < MemoryLimits.InLine)
+            var first = GetHighestWeighted(vnode, range);
+            if (best.Count < MemoryLimits.PreferenceListLength)
             {
                 best.Enqueue(first.Peer, first.Weights[vnode]);
             }
@@ -99,7 +99,7 @@ internal sealed class PlacementRing
         return [.. best.UnorderedItems.OrderByDescending(candidate => candidate.Priority).Select(candidate => candidate.Element)];
     }
 
-    private static (PeerId Peer, ulong[] Weights) FirstOf(int vnode, (PeerId Peer, ulong[] Weights)[] range)
+    private static (PeerId Peer, ulong[] Weights) GetHighestWeighted(int vnode, (PeerId Peer, ulong[] Weights)[] range)
     {
         var first = range[0];
         for (var i = 1; i < range.Length; i++)
@@ -110,14 +110,14 @@ internal sealed class PlacementRing
         return first;
     }
 
-    private static ulong[] WeightsOf(PeerId peer, Dictionary<PeerId, ulong[]>? known)
+    private static ulong[] GetWeights(PeerId peer, Dictionary<PeerId, ulong[]>? weightCache)
     {
-        if (known?.GetValueOrDefault(peer) is { } weights)
+        if (weightCache?.GetValueOrDefault(peer) is { } weights)
         {
             return weights;
         }
 
-        weights = new ulong[MemoryLimits.Vnodes];
+        weights = new ulong[MemoryLimits.VnodeCount];
         var seed = Encoding.UTF8.GetBytes("hyperspace-memory-ring:1\n" + peer);
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         byte[] input = [.. seed, 0, 0];
@@ -132,9 +132,9 @@ internal sealed class PlacementRing
             weights[i] = BinaryPrimitives.ReadUInt64BigEndian(hash[(i % 4 * 8)..]);
         }
 
-        if (known is not null)
+        if (weightCache is not null)
         {
-            known[peer] = weights;
+            weightCache[peer] = weights;
         }
 
         return weights;

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Memory.Placement;
 /// The caller's own fingerprints for the leading entries of <paramref name="Uncounted"/>, which the caller has searched itself. The peer searches those vnodes
 /// only if its records differ.
 /// </param>
-internal sealed record HolderQuery(PeerId Peer, IReadOnlyList<int> Vnodes, IReadOnlyList<int> Uncounted, IReadOnlyList<ulong> Searched);
+internal sealed record ReplicaQuery(PeerId Peer, IReadOnlyList<int> Vnodes, IReadOnlyList<int> Uncounted, IReadOnlyList<ulong> Searched);
 
 /// <summary>
 /// Plans which peers to query so that each vnode is read from two replicas. A note is acknowledged once two of its three replicas have it, so at least one
@@ -18,100 +18,100 @@ internal sealed record HolderQuery(PeerId Peer, IReadOnlyList<int> Vnodes, IRead
 /// replicas. This type does no I/O.
 /// </summary>
 /// <param name="placement">The current replica placement.</param>
-internal sealed class RecallPlan(Placement placement)
+internal sealed class RecallPlan(ReplicaPlacement placement)
 {
-    private const int Readers = MemoryLimits.Copies - MemoryLimits.Acknowledgements + 1;
+    private const int ReadQuorum = MemoryLimits.ReplicationFactor - MemoryLimits.WriteQuorum + 1;
 
     private readonly HashSet<PeerId> _failed = [];
-    private readonly HashSet<PeerId> _asked = [];
-    private readonly List<HolderQuery> _answered = [];
+    private readonly HashSet<PeerId> _queried = [];
+    private readonly List<ReplicaQuery> _completed = [];
 
     /// <summary>Returns the next round of queries to send concurrently, or an empty list if the plan is complete.</summary>
-    public IReadOnlyList<HolderQuery> Next()
+    public IReadOnlyList<ReplicaQuery> Next()
     {
         if (_failed.Count > 0)
         {
             return Plan();
         }
 
-        if (_asked.Count > 0)
+        if (_queried.Count > 0)
         {
             // All peers responded, so there is no failed query to reassign.
             return [];
         }
 
-        var first = placement.FirstQuestions(Plan);
-        _asked.UnionWith(first.Select(holderQuery => holderQuery.Peer));
+        var first = placement.GetInitialQueries(Plan);
+        _queried.UnionWith(first.Select(replicaQuery => replicaQuery.Peer));
         return first;
     }
 
-    private List<HolderQuery> Plan()
+    private List<ReplicaQuery> Plan()
     {
-        var vnodes = Enumerable.Range(0, MemoryLimits.Vnodes).ToList();
-        var counted = _answered.SelectMany(answered => answered.Vnodes).ToHashSet();
-        var answers = _answered
-            .SelectMany(answered => answered.Vnodes.Concat(answered.Uncounted).Select(vnode => (Vnode: vnode, answered.Peer)))
+        var vnodes = Enumerable.Range(0, MemoryLimits.VnodeCount).ToList();
+        var counted = _completed.SelectMany(completed => completed.Vnodes).ToHashSet();
+        var responders = _completed
+            .SelectMany(completed => completed.Vnodes.Concat(completed.Uncounted).Select(vnode => (Vnode: vnode, completed.Peer)))
             .ToLookup(answer => answer.Vnode, answer => answer.Peer);
         var counting = Cover([.. vnodes.Where(vnode => !counted.Contains(vnode))], _ => [], []);
         var asked = counting.SelectMany(part => part.Value.Select(vnode => (vnode, part.Key))).ToDictionary(part => part.vnode, part => part.Key);
         var others = Cover(
-            [.. vnodes.Where(vnode => answers[vnode].Count() + (asked.ContainsKey(vnode) ? 1 : 0) < Readers)],
-            vnode => asked.TryGetValue(vnode, out var peer) ? answers[vnode].Append(peer) : answers[vnode],
+            [.. vnodes.Where(vnode => responders[vnode].Count() + (asked.ContainsKey(vnode) ? 1 : 0) < ReadQuorum)],
+            vnode => asked.TryGetValue(vnode, out var peer) ? responders[vnode].Append(peer) : responders[vnode],
             counting.Keys
         );
-        var own = counting.GetValueOrDefault(placement.Self)?.ToHashSet() ?? [];
+        var localVnodes = counting.GetValueOrDefault(placement.LocalPeerId)?.ToHashSet() ?? [];
         return [.. counting.Keys.Union(others.Keys).Select(peer => Query(peer, counting.GetValueOrDefault(peer) ?? [], others.GetValueOrDefault(peer) ?? []))];
 
         // Only vnodes that this peer searches itself may be skipped. Two remote replicas must both search, so that each finds notes that the other lost or
         // omitted.
-        HolderQuery Query(PeerId peer, List<int> toCount, List<int> uncounted)
+        ReplicaQuery Query(PeerId peer, List<int> toCount, List<int> uncounted)
         {
-            var ofOwn = uncounted.FindAll(own.Contains);
-            return new HolderQuery(
+            var searchedLocally = uncounted.FindAll(localVnodes.Contains);
+            return new ReplicaQuery(
                 peer,
                 toCount,
-                [.. ofOwn, .. uncounted.Except(ofOwn)],
-                ofOwn.ConvertAll(vnode => ContentOf(placement.Self, vnode).Fingerprint)
+                [.. searchedLocally, .. uncounted.Except(searchedLocally)],
+                searchedLocally.ConvertAll(vnode => GetContent(placement.LocalPeerId, vnode).Fingerprint)
             );
         }
     }
 
     /// <summary>Records that a peer responded to its query.</summary>
-    public void Answered(HolderQuery holderQuery) => _answered.Add(holderQuery);
+    public void MarkCompleted(ReplicaQuery replicaQuery) => _completed.Add(replicaQuery);
 
     /// <summary>Records that a query to a peer failed.</summary>
-    public void Failed(PeerId peer) => _failed.Add(peer);
+    public void MarkFailed(PeerId peer) => _failed.Add(peer);
 
     /// <summary>Covers vnodes with as few peers as possible, preferring this peer and then peers that are already being queried.</summary>
-    private Dictionary<PeerId, List<int>> Cover(IReadOnlyList<int> vnodes, Func<int, IEnumerable<PeerId>> besides, IReadOnlyCollection<PeerId> askedAnyway)
+    private Dictionary<PeerId, List<int>> Cover(IReadOnlyList<int> vnodes, Func<int, IEnumerable<PeerId>> excluded, IReadOnlyCollection<PeerId> alreadyQueried)
     {
-        var able = new Dictionary<PeerId, List<int>>();
+        var eligible = new Dictionary<PeerId, List<int>>();
         foreach (var vnode in vnodes)
         {
-            foreach (var peer in HoldersOf(vnode, [.. besides(vnode)]))
+            foreach (var peer in GetEligibleReplicas(vnode, [.. excluded(vnode)]))
             {
-                (able.TryGetValue(peer, out var its) ? its : able[peer] = []).Add(vnode);
+                (eligible.TryGetValue(peer, out var peerVnodes) ? peerVnodes : eligible[peer] = []).Add(vnode);
             }
         }
 
         var (cover, covered) = (new Dictionary<PeerId, List<int>>(), new HashSet<int>());
-        while (able.Count > 0)
+        while (eligible.Count > 0)
         {
-            var next = able.ContainsKey(placement.Self)
-                ? placement.Self
-                : able.MaxBy(peer => (askedAnyway.Contains(peer.Key), peer.Value.Count(vnode => !covered.Contains(vnode)))).Key;
-            able.Remove(next, out var held);
-            if (!_asked.Contains(next) && _asked.Count >= MemoryLimits.MaxAsked)
+            var next = eligible.ContainsKey(placement.LocalPeerId)
+                ? placement.LocalPeerId
+                : eligible.MaxBy(peer => (alreadyQueried.Contains(peer.Key), peer.Value.Count(vnode => !covered.Contains(vnode)))).Key;
+            eligible.Remove(next, out var held);
+            if (!_queried.Contains(next) && _queried.Count >= MemoryLimits.MaxQueriedPeers)
             {
                 // Leave this peer's vnodes for peers that can still be queried within the limit.
                 continue;
             }
 
-            var its = held!.Where(covered.Add).ToList();
-            if (its.Count > 0)
+            var peerVnodes = held!.Where(covered.Add).ToList();
+            if (peerVnodes.Count > 0)
             {
-                _asked.Add(next);
-                cover.Add(next, its);
+                _queried.Add(next);
+                cover.Add(next, peerVnodes);
             }
         }
 
@@ -123,18 +123,18 @@ internal sealed class RecallPlan(Placement placement)
     /// Among them, the peers that announced the most records are chosen, because a peer that has just joined is incomplete. Later peers are considered only
     /// while the first three have no records.
     /// </summary>
-    private List<PeerId> HoldersOf(int vnode, HashSet<PeerId> besides)
+    private List<PeerId> GetEligibleReplicas(int vnode, HashSet<PeerId> excluded)
     {
-        var line = placement.Ring.LineOf(vnode).Where(peer => !_failed.Contains(peer)).ToList();
-        var first = line.Take(MemoryLimits.Copies).ToList();
-        var able = (first.TrueForAll(peer => CountOf(peer, vnode) == 0) && line.Exists(peer => CountOf(peer, vnode) > 0) ? line : first).FindAll(peer =>
-            !besides.Contains(peer)
+        var preferenceList = placement.Ring.PreferenceList(vnode).Where(peer => !_failed.Contains(peer)).ToList();
+        var first = preferenceList.Take(MemoryLimits.ReplicationFactor).ToList();
+        var eligible = (first.TrueForAll(peer => GetRecordCount(peer, vnode) == 0) && preferenceList.Exists(peer => GetRecordCount(peer, vnode) > 0) ? preferenceList : first).FindAll(peer =>
+            !excluded.Contains(peer)
         );
-        var most = able.Select(peer => CountOf(peer, vnode)).DefaultIfEmpty().Max();
-        return able.FindAll(peer => CountOf(peer, vnode) == most);
+        var maxCount = eligible.Select(peer => GetRecordCount(peer, vnode)).DefaultIfEmpty().Max();
+        return eligible.FindAll(peer => GetRecordCount(peer, vnode) == maxCount);
     }
 
-    private int CountOf(PeerId peer, int vnode) => ContentOf(peer, vnode).Count;
+    private int GetRecordCount(PeerId peer, int vnode) => GetContent(peer, vnode).Count;
 
-    private VnodeContent ContentOf(PeerId peer, int vnode) => placement.Table.Holders.GetValueOrDefault(peer)?.Of(vnode) ?? default;
+    private VnodeContent GetContent(PeerId peer, int vnode) => placement.Table.Replicas.GetValueOrDefault(peer)?.GetContent(vnode) ?? default;
 }

@@ -28,7 +28,7 @@ internal sealed class UptimeFile(string dataDirectory)
 
         try
         {
-            return Read(File.ReadAllBytes(Path));
+            return Deserialize(File.ReadAllBytes(Path));
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException or ArgumentException)
         {
@@ -38,10 +38,10 @@ internal sealed class UptimeFile(string dataDirectory)
 
     /// <summary>Replaces the file with the given uptimes.</summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
-    public void Save(Uptimes uptimes) => PrivateFiles.Write(Path, Write(uptimes));
+    public void Save(Uptimes uptimes) => PrivateFiles.Write(Path, Serialize(uptimes));
 
     /// <summary>Serializes uptimes to the file format.</summary>
-    public static byte[] Write(Uptimes uptimes) =>
+    public static byte[] Serialize(Uptimes uptimes) =>
         new ObservedUptimes
         {
             UntilMs = uptimes.Until?.ToUnixTimeMilliseconds() ?? 0,
@@ -52,14 +52,14 @@ internal sealed class UptimeFile(string dataDirectory)
                     .Select(peer => new ObservedUptime
                     {
                         Peer = ByteString.CopyFrom(peer.Key.Bytes.Span),
-                        WatchedS = (uint)peer.Value.Watched.TotalSeconds,
-                        PresentS = (uint)peer.Value.Present.TotalSeconds,
+                        WatchedS = (uint)peer.Value.Observed.TotalSeconds,
+                        PresentS = (uint)peer.Value.Online.TotalSeconds,
                     }),
             },
         }.ToByteArray();
 
     /// <summary>Parses uptimes from the file format.</summary>
-    public static Uptimes Read(ReadOnlySpan<byte> content)
+    public static Uptimes Deserialize(ReadOnlySpan<byte> content)
     {
         var read = ObservedUptimes.Parser.ParseFrom(content);
         return new Uptimes(

@@ -4,34 +4,34 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Placement;
 
 /// <summary>A peer's uptime, as observed by this peer.</summary>
-/// <param name="Watched">
+/// <param name="Observed">
 /// The time for which this peer has been running and observing the peer. The value is capped at <see cref="Window"/>, and older observations decay.
 /// </param>
-/// <param name="Present">The part of the observed time during which the peer was online.</param>
-internal readonly record struct Uptime(TimeSpan Watched, TimeSpan Present)
+/// <param name="Online">The part of the observed time during which the peer was online.</param>
+internal readonly record struct Uptime(TimeSpan Observed, TimeSpan Online)
 {
     /// <summary>The observation window. One week covers working days, nights and a weekend.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromDays(7);
 
-    private const double ShareToBeProven = 0.8;
-    private const double ShareToStayProven = 0.7;
+    private const double MinAvailabilityToQualify = 0.8;
+    private const double MinAvailabilityToRemain = 0.7;
     private static readonly TimeSpan Probation = TimeSpan.FromDays(1);
 
     /// <summary>The fraction of the observed time during which the peer was online, from 0 to 1.</summary>
-    public double Share => Watched > TimeSpan.Zero ? Present / Watched : 0;
+    public double Availability => Observed > TimeSpan.Zero ? Online / Observed : 0;
 
     /// <summary>Returns the uptime after a further period of observation.</summary>
-    public Uptime After(TimeSpan elapsed, bool isPresent)
+    public Uptime Advance(TimeSpan elapsed, bool isPresent)
     {
-        var (watched, present) = (Watched + elapsed, isPresent ? Present + elapsed : Present);
-        return watched > Window ? new Uptime(Window, Window * (present / watched)) : new Uptime(watched, present);
+        var (observed, present) = (Observed + elapsed, isPresent ? Online + elapsed : Online);
+        return observed > Window ? new Uptime(Window, Window * (present / observed)) : new Uptime(observed, present);
     }
 
     /// <summary>
     /// Returns whether the peer has high uptime and has completed probation. An already proven peer has a lower threshold, so that vnodes do not move back and
     /// forth.
     /// </summary>
-    public bool IsProven(bool wasProven) => Watched >= Probation && Share >= (wasProven ? ShareToStayProven : ShareToBeProven);
+    public bool IsProven(bool wasProven) => Observed >= Probation && Availability >= (wasProven ? MinAvailabilityToRemain : MinAvailabilityToQualify);
 }
 
 /// <summary>The immutable uptimes of this peer and all known replica peers, including offline peers.</summary>
@@ -43,34 +43,34 @@ internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTi
     public const int MaxPeers = 8192;
 
     // A peer that was offline for two weeks or more must qualify again, like a new identity.
-    private const double LeastShare = 0.1;
+    private const double MinTrackedAvailability = 0.1;
 
     /// <summary>The state with no observations.</summary>
     public static Uptimes Empty { get; } = new(ImmutableDictionary<PeerId, Uptime>.Empty, null);
 
     /// <summary>Returns the uptime of one peer.</summary>
-    public Uptime Of(PeerId peer) => Peers.GetValueOrDefault(peer);
+    public Uptime Get(PeerId peer) => Peers.GetValueOrDefault(peer);
 
     /// <summary>
     /// Records that this peer started or woke from sleep. The gap counts as downtime for this peer only. Observation of other peers resumes once they have had
     /// time to announce themselves.
     /// </summary>
-    public Uptimes Resumed(PeerId self, DateTimeOffset now, TimeSpan maxAbsence)
+    public Uptimes Resume(PeerId self, DateTimeOffset now, TimeSpan maxAbsence)
     {
-        var away = Until is { } until && now > until ? now - until : TimeSpan.Zero;
-        return new Uptimes(Peers.SetItem(self, Of(self).After(away, isPresent: false)), now + maxAbsence);
+        var downtime = Until is { } until && now > until ? now - until : TimeSpan.Zero;
+        return new Uptimes(Peers.SetItem(self, Get(self).Advance(downtime, isPresent: false)), now + maxAbsence);
     }
 
     /// <summary>Adds the time elapsed since the last call to every peer's uptime.</summary>
     /// <param name="self">The id of this peer, which counts as online.</param>
-    /// <param name="holders">The other peers that are online.</param>
+    /// <param name="onlinePeers">The other peers that are online.</param>
     /// <param name="now">The current time.</param>
     /// <param name="maxAbsence">The maximum gap between calls. A longer gap means that this peer was asleep.</param>
-    public Uptimes Watched(PeerId self, IReadOnlyCollection<PeerId> holders, DateTimeOffset now, TimeSpan maxAbsence)
+    public Uptimes Observe(PeerId self, IReadOnlyCollection<PeerId> onlinePeers, DateTimeOffset now, TimeSpan maxAbsence)
     {
         if (Until is not { } until || (now - until).Duration() > maxAbsence)
         {
-            return Resumed(self, now, maxAbsence);
+            return Resume(self, now, maxAbsence);
         }
 
         if (now <= until)
@@ -78,12 +78,12 @@ internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTi
             return this;
         }
 
-        var present = holders.Append(self).ToHashSet();
+        var present = onlinePeers.Append(self).ToHashSet();
         var peers = Peers.ToBuilder();
         foreach (var peer in Peers.Keys.Union(present))
         {
-            var uptime = Of(peer).After(now - until, present.Contains(peer));
-            if (present.Contains(peer) || uptime.Share >= LeastShare)
+            var uptime = Get(peer).Advance(now - until, present.Contains(peer));
+            if (present.Contains(peer) || uptime.Availability >= MinTrackedAvailability)
             {
                 peers[peer] = uptime;
             }
@@ -99,7 +99,7 @@ internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTi
                 .. peers
                     .Where(peer => peer.Key != self)
                     .OrderBy(peer => present.Contains(peer.Key))
-                    .ThenBy(peer => peer.Value.Present)
+                    .ThenBy(peer => peer.Value.Online)
                     .Take(peers.Count - MaxPeers)
                     .Select(peer => peer.Key),
             ]);

@@ -35,19 +35,19 @@ internal interface INoteStore
     IReadOnlyDictionary<string, SignedEnvelope> Find(IEnumerable<(int Vnode, string Id)> records, int maxBytes);
 
     /// <summary>Returns the number of stored bytes for each hosted vnode and author.</summary>
-    IReadOnlyList<(int Vnode, string Author, long Bytes)> Held();
+    IReadOnlyList<(int Vnode, string Author, long Bytes)> GetUsage();
 
     /// <summary>Returns a page of about 256 KiB of an author's hosted records, ordered by vnode and id.</summary>
     /// <param name="author">The author's peer id.</param>
     /// <param name="vnode">The vnode to start at.</param>
     /// <param name="after">The id to start after within that vnode, or an empty string to start at the first record.</param>
-    IReadOnlyList<(int Vnode, SignedEnvelope Record)> OfAuthor(string author, int vnode, string after);
+    IReadOnlyList<(int Vnode, SignedEnvelope Record)> GetByAuthor(string author, int vnode, string after);
 
     /// <summary>Stores a quota grant and deletes expired grants.</summary>
     Task GrantAsync(StorageGrant grant, DateTimeOffset now);
 
     /// <summary>Returns the stored quota grants, some of which may have expired.</summary>
-    IReadOnlyList<StorageGrant> Grants();
+    IReadOnlyList<StorageGrant> GetGrants();
 
     /// <summary>Deletes all records of a vnode that has been handed off to other peers.</summary>
     Task DropAsync(int vnode);

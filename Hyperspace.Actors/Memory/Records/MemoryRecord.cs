@@ -56,34 +56,34 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
     }
 
     private static ItemRecord? ReadItem(SignedEnvelope envelope, MemoryItem item) =>
-        item.Scope.Length == MemoryScope.Bytes
+        item.Scope.Length == MemoryScope.KeyBytes
         && item.ExpiresMs <= MaxMilliseconds
         && item.Seq > 0
         && (item.Open is { } open ? IsValid(open) : item.Sealed.Length > 0)
-            ? new ItemRecord(envelope, ScopeOf(envelope, item.Scope), item)
+            ? new ItemRecord(envelope, GetScope(envelope, item.Scope), item)
             : null;
 
     private static ForgetRecord? ReadForget(SignedEnvelope envelope, MemoryForget forget) =>
-        forget.Scope.Length == MemoryScope.Bytes
-        && forget.Ids.Count <= MemoryLimits.MaxForgotten
+        forget.Scope.Length == MemoryScope.KeyBytes
+        && forget.Ids.Count <= MemoryLimits.MaxIdsPerRecord
         && (forget.Ids.Count > 0 || forget.ThroughSeq > 0)
         && forget.Ids.All(id => id.Length == 32)
-            ? new ForgetRecord(envelope, ScopeOf(envelope, forget.Scope), [.. forget.Ids.Select(Hex)], forget.ThroughSeq)
+            ? new ForgetRecord(envelope, GetScope(envelope, forget.Scope), [.. forget.Ids.Select(Hex)], forget.ThroughSeq)
             : null;
 
     private static ReplacementRecord? ReadReplacement(SignedEnvelope envelope, MemoryReplace replace) =>
-        replace.Scope.Length == MemoryScope.Bytes && replace.Id.Length == 32 && NoteId.Read(replace.By) is not null
-            ? new ReplacementRecord(envelope, ScopeOf(envelope, replace.Scope), Hex(replace.Id), replace.By)
+        replace.Scope.Length == MemoryScope.KeyBytes && replace.Id.Length == 32 && NoteId.Parse(replace.By) is not null
+            ? new ReplacementRecord(envelope, GetScope(envelope, replace.Scope), Hex(replace.Id), replace.By)
             : null;
 
     private static bool IsValid(MemoryContent content) =>
         content.Padding.IsEmpty
-        && content.Text.Length is > 0 and <= MemoryLimits.MaxContent
-        && content.SessionId.Length <= MemoryLimits.MaxName
+        && content.Text.Length is > 0 and <= MemoryLimits.MaxContentLength
+        && content.SessionId.Length <= MemoryLimits.MaxNameLength
         && content.Tags.Count <= MemoryLimits.MaxTags
-        && content.Tags.All(tag => tag.Length <= MemoryLimits.MaxName);
+        && content.Tags.All(tag => tag.Length <= MemoryLimits.MaxNameLength);
 
-    private static MemoryScope ScopeOf(SignedEnvelope envelope, ByteString key) => new(envelope.Author.ToString(), Hex(key));
+    private static MemoryScope GetScope(SignedEnvelope envelope, ByteString key) => new(envelope.Author.ToString(), Hex(key));
 
     private static string Hex(ByteString bytes) => Convert.ToHexStringLower(bytes.Span);
 }
@@ -105,6 +105,6 @@ internal sealed record ForgetRecord(SignedEnvelope Envelope, MemoryScope Scope, 
 /// <summary>A record that marks a note as replaced by a newer note.</summary>
 /// <param name="Envelope">The signed envelope.</param>
 /// <param name="Scope">The scope of the old note.</param>
-/// <param name="Old">The envelope id of the old note.</param>
-/// <param name="By">The new note's id.</param>
-internal sealed record ReplacementRecord(SignedEnvelope Envelope, MemoryScope Scope, string Old, string By) : MemoryRecord(Envelope, Scope);
+/// <param name="ReplacedId">The envelope id of the old note.</param>
+/// <param name="ReplacementId">The new note's id.</param>
+internal sealed record ReplacementRecord(SignedEnvelope Envelope, MemoryScope Scope, string ReplacedId, string ReplacementId) : MemoryRecord(Envelope, Scope);

@@ -11,19 +11,19 @@ namespace Hyperspace.Actors.Memory.Records;
 internal readonly record struct MemoryScope(string Author, string Key)
 {
     /// <summary>The size of a scope key, in bytes.</summary>
-    public const int Bytes = 16;
+    public const int KeyBytes = 16;
 
     private static readonly byte[] Domain = Encoding.ASCII.GetBytes("hyperspace-memory-scope:1");
 
     /// <summary>The vnode that stores the scope's notes.</summary>
-    public int Vnode => VnodeOf(Convert.FromHexString(Key));
+    public int Vnode => GetVnode(Convert.FromHexString(Key));
 
     /// <summary>Returns the scope of a session's shared notes. Any peer can derive this scope from the author and session id.</summary>
-    public static MemoryScope OfShared(string author, SessionId session) =>
-        new(author, Convert.ToHexStringLower(SHA256.HashData([.. Domain, .. Encoding.UTF8.GetBytes(author + "\n" + session.Value)]), 0, Bytes));
+    public static MemoryScope ForSharedNotes(string author, SessionId session) =>
+        new(author, Convert.ToHexStringLower(SHA256.HashData([.. Domain, .. Encoding.UTF8.GetBytes(author + "\n" + session.Value)]), 0, KeyBytes));
 
     /// <summary>Returns the vnode for a scope key.</summary>
-    public static int VnodeOf(ReadOnlySpan<byte> key) => (int)(BinaryPrimitives.ReadUInt64BigEndian(key) % MemoryLimits.Vnodes);
+    public static int GetVnode(ReadOnlySpan<byte> key) => (int)(BinaryPrimitives.ReadUInt64BigEndian(key) % MemoryLimits.VnodeCount);
 }
 
 /// <summary>
@@ -36,11 +36,11 @@ internal static class NoteId
     private const int Length = VnodeDigits + 64;
 
     /// <summary>Formats the note id for an envelope on a vnode.</summary>
-    public static string Of(int vnode, string envelopeId) => vnode.ToString("x3", System.Globalization.CultureInfo.InvariantCulture) + envelopeId;
+    public static string Format(int vnode, string envelopeId) => vnode.ToString("x3", System.Globalization.CultureInfo.InvariantCulture) + envelopeId;
 
     /// <summary>Parses a note id into its vnode and envelope id. Returns null if the id is invalid.</summary>
-    public static (int Vnode, string EnvelopeId)? Read(string id) =>
-        id.Length == Length && id.All(char.IsAsciiHexDigitLower) && Convert.ToInt32(id[..VnodeDigits], 16) is var vnode and < MemoryLimits.Vnodes
+    public static (int Vnode, string EnvelopeId)? Parse(string id) =>
+        id.Length == Length && id.All(char.IsAsciiHexDigitLower) && Convert.ToInt32(id[..VnodeDigits], 16) is var vnode and < MemoryLimits.VnodeCount
             ? (vnode, id[VnodeDigits..])
             : null;
 }

@@ -10,10 +10,10 @@ namespace Hyperspace.Actors.Memory.Records;
 /// <summary>The changes to persist after a record is added to a memory set.</summary>
 /// <param name="IsNew">Whether the record itself was added.</param>
 /// <param name="Removed">The notes that the record deleted.</param>
-internal sealed record Addition(bool IsNew, IReadOnlyList<NoteInfo> Removed)
+internal sealed record MemorySetAddResult(bool IsNew, IReadOnlyList<NoteInfo> Removed)
 {
     /// <summary>The result with no changes, for a record that already exists or was deleted before it arrived.</summary>
-    public static Addition None { get; } = new(false, []);
+    public static MemorySetAddResult None { get; } = new(false, []);
 }
 
 /// <summary>
@@ -23,11 +23,11 @@ internal sealed record Addition(bool IsNew, IReadOnlyList<NoteInfo> Removed)
 /// <param name="words">Splits notes into search terms.</param>
 /// <param name="read">Returns a note's content, or null if the note is encrypted for another peer.</param>
 /// <param name="index">The full-text index, which may be shared with other sets.</param>
-internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?> read, MemoryIndex index)
+internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryContent?> read, MemoryIndex index)
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, Kept> _records = new(StringComparer.Ordinal);
-    private readonly Dictionary<MemoryScope, Forgotten> _forgotten = [];
+    private readonly Dictionary<string, StoredRecord> _records = new(StringComparer.Ordinal);
+    private readonly Dictionary<MemoryScope, ScopeTombstones> _tombstones = [];
     private readonly Dictionary<(string Author, string Old), string> _replaced = [];
     private IdSet? _ids;
 
@@ -41,7 +41,7 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
     public IdSet Ids => _ids ??= IdSet.Of(_records.Keys.Select(Convert.FromHexString));
 
     /// <summary>The notes, in no particular order.</summary>
-    public IEnumerable<NoteInfo> Notes => _records.Values.Select(kept => kept.Note).OfType<NoteInfo>();
+    public IEnumerable<NoteInfo> Notes => _records.Values.Select(stored => stored.Note).OfType<NoteInfo>();
 
     /// <summary>Returns whether the set contains a record.</summary>
     public bool Contains(string id) => _records.ContainsKey(id);
@@ -50,7 +50,7 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
     public NoteInfo? Find(string id) => _records.GetValueOrDefault(id)?.Note;
 
     /// <summary>Returns the id of the note that replaces a note, or null if it was not replaced. This method is thread-safe.</summary>
-    public string? ReplacedBy(NoteInfo note)
+    public string? GetReplacementId(NoteInfo note)
     {
         lock (_gate)
         {
@@ -59,21 +59,21 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
     }
 
     /// <summary>Searches the notes that match a filter. The index must not be shared with another set.</summary>
-    public RecallAnswer Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit)
+    public RecallResult Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit)
     {
         var nowMs = (ulong)now.ToUnixTimeMilliseconds();
-        var answer = index.Search(terms, note => note.Fits(filter, nowMs), limit);
-        return answer with { Candidates = [.. answer.Candidates.Select(candidate => candidate with { ReplacedBy = ReplacedBy(candidate.Note!) })] };
+        var result = index.Search(terms, note => note.Matches(filter, nowMs), limit);
+        return result with { Candidates = [.. result.Candidates.Select(candidate => candidate with { ReplacedBy = GetReplacementId(candidate.Note!) })] };
     }
 
     /// <summary>Returns the highest sequence number used in a scope.</summary>
-    public ulong LastSeq(MemoryScope scope) => _forgotten.GetValueOrDefault(scope)?.LastSeq ?? 0;
+    public ulong GetLastSeq(MemoryScope scope) => _tombstones.GetValueOrDefault(scope)?.GetLastSeq ?? 0;
 
     /// <summary>Returns whether a note was forgotten.</summary>
-    public bool HasForgotten(ItemRecord item) => _forgotten.GetValueOrDefault(item.Scope)?.Has(item) ?? false;
+    public bool HasForgotten(ItemRecord item) => _tombstones.GetValueOrDefault(item.Scope)?.IsDeleted(item) ?? false;
 
     /// <summary>Adds a record.</summary>
-    public Addition Add(MemoryRecord record)
+    public MemorySetAddResult Add(MemoryRecord record)
     {
         lock (_gate)
         {
@@ -107,46 +107,46 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
         }
     }
 
-    private Addition AddLocked(MemoryRecord record, Action<NoteInfo, WordCounts> addToIndex)
+    private MemorySetAddResult AddLocked(MemoryRecord record, Action<NoteInfo, WordCounts> addToIndex)
     {
         if (_records.ContainsKey(record.Id))
         {
-            return Addition.None;
+            return MemorySetAddResult.None;
         }
 
         switch (record)
         {
             case ItemRecord item:
-                var scope = ScopeOf(item.Scope);
-                scope.LastSeq = Math.Max(scope.LastSeq, item.Item.Seq);
-                if (scope.Has(item))
+                var scope = GetTombstones(item.Scope);
+                scope.GetLastSeq = Math.Max(scope.GetLastSeq, item.Item.Seq);
+                if (scope.IsDeleted(item))
                 {
-                    return Addition.None;
+                    return MemorySetAddResult.None;
                 }
 
                 var content = read(item);
-                var note = NoteInfo.Of(item, content);
-                Keep(item, note);
+                var note = NoteInfo.From(item, content);
+                Store(item, note);
                 if (content is not null)
                 {
-                    addToIndex(note, words.Count(content.Text));
+                    addToIndex(note, words.CountWords(content.Text));
                 }
 
-                return new Addition(IsNew: true, []);
+                return new MemorySetAddResult(IsNew: true, []);
             case ForgetRecord forget:
-                var forgotten = ScopeOf(forget.Scope);
-                forgotten.Ids.UnionWith(forget.Ids);
-                forgotten.ThroughSeq = Math.Max(forgotten.ThroughSeq, forget.ThroughSeq);
-                forgotten.LastSeq = Math.Max(forgotten.LastSeq, forget.ThroughSeq);
-                Keep(forget, null);
+                var tombstones = GetTombstones(forget.Scope);
+                tombstones.Ids.UnionWith(forget.Ids);
+                tombstones.ThroughSeq = Math.Max(tombstones.ThroughSeq, forget.ThroughSeq);
+                tombstones.GetLastSeq = Math.Max(tombstones.GetLastSeq, forget.ThroughSeq);
+                Store(forget, null);
                 var named = forget.ThroughSeq > 0 ? Notes : forget.Ids.Select(Find).OfType<NoteInfo>();
-                var gone = named.Where(note => note.Scope == forget.Scope && forgotten.Has(note.Id, note.Seq)).ToList();
-                gone.ForEach(note => RemoveLocked(note.Id));
-                return new Addition(IsNew: true, gone);
+                var deleted = named.Where(note => note.Scope == forget.Scope && tombstones.IsDeleted(note.Id, note.Seq)).ToList();
+                deleted.ForEach(note => RemoveLocked(note.Id));
+                return new MemorySetAddResult(IsNew: true, deleted);
             case ReplacementRecord replacement:
-                Keep(replacement, null);
-                _replaced[(replacement.Scope.Author, replacement.Old)] = replacement.By;
-                return new Addition(IsNew: true, []);
+                Store(replacement, null);
+                _replaced[(replacement.Scope.Author, replacement.ReplacedId)] = replacement.ReplacementId;
+                return new MemorySetAddResult(IsNew: true, []);
             default:
                 throw new ArgumentOutOfRangeException(nameof(record));
         }
@@ -160,43 +160,43 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
         }
 
         index.Remove(id);
-        Fingerprint -= PartOf(id);
+        Fingerprint -= GetFingerprintPart(id);
         _ids = null;
         return true;
     }
 
-    private void Keep(MemoryRecord record, NoteInfo? note)
+    private void Store(MemoryRecord record, NoteInfo? note)
     {
-        _records.Add(record.Id, new Kept(note));
-        Fingerprint += PartOf(record.Id);
+        _records.Add(record.Id, new StoredRecord(note));
+        Fingerprint += GetFingerprintPart(record.Id);
         _ids = null;
     }
 
-    private Forgotten ScopeOf(MemoryScope scope)
+    private ScopeTombstones GetTombstones(MemoryScope scope)
     {
-        if (!_forgotten.TryGetValue(scope, out var known))
+        if (!_tombstones.TryGetValue(scope, out var known))
         {
-            _forgotten[scope] = known = new Forgotten();
+            _tombstones[scope] = known = new ScopeTombstones();
         }
 
         return known;
     }
 
-    private static ulong PartOf(string id) => BinaryPrimitives.ReadUInt64BigEndian(Convert.FromHexString(id.AsSpan(0, 16)));
+    private static ulong GetFingerprintPart(string id) => BinaryPrimitives.ReadUInt64BigEndian(Convert.FromHexString(id.AsSpan(0, 16)));
 
-    private sealed record Kept(NoteInfo? Note);
+    private sealed record StoredRecord(NoteInfo? Note);
 
-    private sealed class Forgotten
+    private sealed class ScopeTombstones
     {
         public HashSet<string> Ids { get; } = new(StringComparer.Ordinal);
 
         public ulong ThroughSeq { get; set; }
 
-        public ulong LastSeq { get; set; }
+        public ulong GetLastSeq { get; set; }
 
-        public bool Has(ItemRecord item) => Has(item.Id, item.Item.Seq);
+        public bool IsDeleted(ItemRecord item) => IsDeleted(item.Id, item.Item.Seq);
 
-        public bool Has(string id, ulong seq) => seq <= ThroughSeq || Ids.Contains(id);
+        public bool IsDeleted(string id, ulong seq) => seq <= ThroughSeq || Ids.Contains(id);
     }
 }
 
@@ -228,7 +228,7 @@ internal sealed record NoteInfo
     /// <summary>Creates the metadata for a note.</summary>
     /// <param name="record">The note's record.</param>
     /// <param name="content">The note's content, or null if the note is encrypted for another peer.</param>
-    public static NoteInfo Of(ItemRecord record, MemoryContent? content) =>
+    public static NoteInfo From(ItemRecord record, MemoryContent? content) =>
         new()
         {
             Id = record.Id,
@@ -238,12 +238,12 @@ internal sealed record NoteInfo
             ExpiresMs = record.Item.ExpiresMs,
             Bytes = record.Envelope.Bytes.Length,
             IsReadable = content is not null,
-            Session = NoteFilter.HashOf(content?.SessionId ?? ""),
-            Tags = content is null || content.Tags.Count == 0 ? [] : [.. content.Tags.Select(NoteFilter.HashOf)],
+            Session = NoteFilter.HashName(content?.SessionId ?? ""),
+            Tags = content is null || content.Tags.Count == 0 ? [] : [.. content.Tags.Select(NoteFilter.HashName)],
         };
 
     /// <summary>Returns whether the note matches a filter and has not expired.</summary>
-    public bool Fits(NoteFilter filter, ulong nowMs) =>
+    public bool Matches(NoteFilter filter, ulong nowMs) =>
         (filter.Session == 0 || filter.Session == Session)
         && (filter.SinceMs <= WallMs)
         && (filter.UntilMs == 0 || WallMs < filter.UntilMs)
@@ -262,11 +262,11 @@ internal sealed record NoteFilter(ulong Session, IReadOnlyList<ulong> Tags, ulon
     public static NoteFilter All { get; } = new(0, [], 0, 0);
 
     /// <summary>Creates a filter from a command's parameters.</summary>
-    public static NoteFilter Of(string? sessionId, IReadOnlyList<string>? tags = null, DateTimeOffset? since = null, DateTimeOffset? until = null) =>
-        new(string.IsNullOrEmpty(sessionId) ? 0 : HashOf(sessionId), [.. (tags ?? []).Select(HashOf)], MillisecondsOf(since), MillisecondsOf(until));
+    public static NoteFilter Create(string? sessionId, IReadOnlyList<string>? tags = null, DateTimeOffset? since = null, DateTimeOffset? until = null) =>
+        new(string.IsNullOrEmpty(sessionId) ? 0 : HashName(sessionId), [.. (tags ?? []).Select(HashName)], ToUnixMilliseconds(since), ToUnixMilliseconds(until));
 
     /// <summary>Returns the first 8 bytes (big-endian) of the SHA-256 hash of a lowercased name.</summary>
-    public static ulong HashOf(string name) => BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(name.ToLowerInvariant())));
+    public static ulong HashName(string name) => BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(name.ToLowerInvariant())));
 
-    private static ulong MillisecondsOf(DateTimeOffset? time) => time is { } at ? (ulong)Math.Max(0, at.ToUnixTimeMilliseconds()) : 0;
+    private static ulong ToUnixMilliseconds(DateTimeOffset? time) => time is { } at ? (ulong)Math.Max(0, at.ToUnixTimeMilliseconds()) : 0;
 }

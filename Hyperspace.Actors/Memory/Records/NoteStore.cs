@@ -17,8 +17,8 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     /// <summary>The name of the database file in the data directory.</summary>
     public const string FileName = "memory.db";
 
-    private const int Own = -1;
-    private const int MaxTogether = 512;
+    private const int LocalVnode = -1;
+    private const int MaxWritesPerCommit = 512;
     private const int MaxPageBytes = 256 * 1024;
 
     private const string Schema = """
@@ -30,25 +30,25 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         CREATE INDEX IF NOT EXISTS records_by_author ON records (author, vnode, id);
         """;
 
-    private readonly Channel<Work> _work = Channel.CreateUnbounded<Work>(new UnboundedChannelOptions { SingleReader = true });
+    private readonly Channel<PendingWrite> _work = Channel.CreateUnbounded<PendingWrite>(new UnboundedChannelOptions { SingleReader = true });
     private readonly SqliteConnection _writer;
     private readonly SqliteCommand _insert;
     private readonly SqliteCommand _delete;
     private readonly SqliteConnection _reader;
     private readonly SqliteCommand _find;
-    private readonly Lock _reading = new();
-    private readonly Task _writing;
-    private readonly RowWriter? _shared;
+    private readonly Lock _readLock = new();
+    private readonly Task _writeLoop;
+    private readonly RowWriter? _rowWriter;
     private SqliteTransaction? _transaction;
 
     /// <param name="directory">The data directory.</param>
-    /// <param name="share">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
-    public NoteStore(string directory, Func<RowWriter>? share = null)
+    /// <param name="createRowWriter">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
+    public NoteStore(string directory, Func<RowWriter>? createRowWriter = null)
     {
         var path = Path.Combine(directory, FileName);
-        _shared = share?.Invoke();
+        _rowWriter = createRowWriter?.Invoke();
         _writer = Shared.Open(path);
-        _shared?.Capture(_writer);
+        _rowWriter?.Capture(_writer);
         _insert = _writer.Command(
             "INSERT OR IGNORE INTO records VALUES ($vnode, $id, $author, $bytes)",
             ("$vnode", 0),
@@ -57,20 +57,20 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
             ("$bytes", "")
         );
         _delete = _writer.Command("DELETE FROM records WHERE vnode = $vnode AND id = $id", ("$vnode", 0), ("$id", ""));
-        _shared?.ReplayLateRecords(Replay);
+        _rowWriter?.ReplayLateRecords(Replay);
         _reader = SqliteFile.OpenToRead(path);
         _find = _reader.Command("SELECT bytes FROM records WHERE vnode = $vnode AND id = $id", ("$vnode", 0), ("$id", ""));
-        _writing = Task.Run(WriteAllAsync);
+        _writeLoop = Task.Run(WriteAllAsync);
     }
 
     /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables are mirrored.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["records", "grants"]);
 
     /// <inheritdoc/>
-    public Task WriteAsync(MemoryChange change) => KeepAsync(() => Write(change));
+    public Task WriteAsync(MemoryChange change) => PersistAsync(() => Write(change));
 
     /// <inheritdoc/>
-    public Task DropAsync(int vnode) => KeepAsync(() => _writer.Execute("DELETE FROM records WHERE vnode = $vnode", ("$vnode", vnode)));
+    public Task DropAsync(int vnode) => PersistAsync(() => _writer.Execute("DELETE FROM records WHERE vnode = $vnode", ("$vnode", vnode)));
 
     /// <inheritdoc/>
     public async Task GrantAsync(StorageGrant grant, DateTimeOffset now)
@@ -78,7 +78,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         (string, object)[] values = [("$author", grant.Author), ("$bytes", grant.Bytes), ("$until", grant.Until.ToUnixTimeMilliseconds())];
         try
         {
-            await KeepAsync(() =>
+            await PersistAsync(() =>
                 {
                     _writer.Execute("DELETE FROM grants WHERE until_ms <= $now", ("$now", now.ToUnixTimeMilliseconds()));
                     _writer.Execute("INSERT INTO grants VALUES ($author, $bytes, $until)", values);
@@ -95,9 +95,9 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public IReadOnlyList<StorageGrant> Grants()
+    public IReadOnlyList<StorageGrant> GetGrants()
     {
-        lock (_reading)
+        lock (_readLock)
         {
             using var command = _reader.Command("SELECT author, bytes, until_ms FROM grants");
             using var reader = command.ExecuteReader();
@@ -114,9 +114,9 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     /// <inheritdoc/>
     public IReadOnlyList<SignedEnvelope> Load(int? vnode)
     {
-        lock (_reading)
+        lock (_readLock)
         {
-            using var command = _reader.Command("SELECT id, bytes FROM records WHERE vnode = $vnode", ("$vnode", vnode ?? Own));
+            using var command = _reader.Command("SELECT id, bytes FROM records WHERE vnode = $vnode", ("$vnode", vnode ?? LocalVnode));
             using var reader = command.ExecuteReader();
             var records = new List<SignedEnvelope>();
             while (reader.Read())
@@ -134,16 +134,16 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     /// <inheritdoc/>
     public IReadOnlyList<SignedEnvelope> Find(int? vnode, IReadOnlyList<string> ids)
     {
-        lock (_reading)
+        lock (_readLock)
         {
-            return [.. ids.Select(id => FindLocked(vnode ?? Own, id)).OfType<SignedEnvelope>()];
+            return [.. ids.Select(id => FindLocked(vnode ?? LocalVnode, id)).OfType<SignedEnvelope>()];
         }
     }
 
     /// <inheritdoc/>
     public IReadOnlyDictionary<string, SignedEnvelope> Find(IEnumerable<(int Vnode, string Id)> records, int maxBytes)
     {
-        lock (_reading)
+        lock (_readLock)
         {
             // A single transaction acquires the file locks only once.
             using var transaction = _find.Transaction = _reader.BeginTransaction(deferred: true);
@@ -171,29 +171,29 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public IReadOnlyList<(int Vnode, string Author, long Bytes)> Held()
+    public IReadOnlyList<(int Vnode, string Author, long Bytes)> GetUsage()
     {
-        lock (_reading)
+        lock (_readLock)
         {
             using var command = _reader.Command(
                 "SELECT vnode, author, sum(length(bytes)) FROM records WHERE vnode <> $own GROUP BY vnode, author",
-                ("$own", Own)
+                ("$own", LocalVnode)
             );
             using var reader = command.ExecuteReader();
-            var held = new List<(int, string, long)>();
+            var usage = new List<(int, string, long)>();
             while (reader.Read())
             {
-                held.Add((reader.GetInt32(0), reader.GetString(1), reader.GetInt64(2)));
+                usage.Add((reader.GetInt32(0), reader.GetString(1), reader.GetInt64(2)));
             }
 
-            return held;
+            return usage;
         }
     }
 
     /// <inheritdoc/>
-    public IReadOnlyList<(int Vnode, SignedEnvelope Record)> OfAuthor(string author, int vnode, string after)
+    public IReadOnlyList<(int Vnode, SignedEnvelope Record)> GetByAuthor(string author, int vnode, string after)
     {
-        lock (_reading)
+        lock (_readLock)
         {
             using var command = _reader.Command(
                 "SELECT vnode, id, bytes FROM records WHERE author = $author AND vnode >= 0 AND (vnode, id) > ($vnode, $id) ORDER BY vnode, id",
@@ -220,13 +220,13 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _work.Writer.TryComplete();
-        await _writing.ConfigureAwait(false);
+        await _writeLoop.ConfigureAwait(false);
         _find.Dispose();
         _reader.Dispose();
         _insert.Dispose();
         _delete.Dispose();
         _writer.Dispose();
-        _shared?.Dispose();
+        _rowWriter?.Dispose();
     }
 
     private SignedEnvelope? FindLocked(int vnode, string id)
@@ -239,12 +239,12 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     {
         foreach (var envelope in change.Added)
         {
-            Run(_insert, change.Vnode ?? Own, Convert.FromHexString(envelope.Id), envelope.Author.ToString(), envelope.Bytes.ToArray());
+            Run(_insert, change.Vnode ?? LocalVnode, Convert.FromHexString(envelope.Id), envelope.Author.ToString(), envelope.Bytes.ToArray());
         }
 
         foreach (var id in change.Removed)
         {
-            Run(_delete, change.Vnode ?? Own, Convert.FromHexString(id));
+            Run(_delete, change.Vnode ?? LocalVnode, Convert.FromHexString(id));
         }
     }
 
@@ -272,43 +272,43 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         command.ExecuteNonQuery();
     }
 
-    private async Task KeepAsync(Action write)
+    private async Task PersistAsync(Action write)
     {
         await Enqueue(write).ConfigureAwait(false);
-        await (_shared?.SaveAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        await (_rowWriter?.SaveAsync() ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     private Task Enqueue(Action write)
     {
-        var work = new Work(write, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        var work = new PendingWrite(write, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         return _work.Writer.TryWrite(work) ? work.Done.Task : Task.FromException(new ObjectDisposedException(nameof(NoteStore)));
     }
 
     private async Task WriteAllAsync()
     {
-        var together = new List<Work>();
+        var batch = new List<PendingWrite>();
         while (await _work.Reader.WaitToReadAsync().ConfigureAwait(false))
         {
-            while (together.Count < MaxTogether && _work.Reader.TryRead(out var next))
+            while (batch.Count < MaxWritesPerCommit && _work.Reader.TryRead(out var next))
             {
-                together.Add(next);
+                batch.Add(next);
             }
 
             try
             {
                 using var transaction = _transaction = _writer.BeginTransaction();
-                together.ForEach(work => work.Write());
+                batch.ForEach(work => work.Write());
                 transaction.Commit();
-                together.ForEach(work => work.Done.SetResult());
+                batch.ForEach(work => work.Done.SetResult());
             }
             catch (SqliteException e)
             {
-                together.ForEach(work => work.Done.TrySetException(e));
+                batch.ForEach(work => work.Done.TrySetException(e));
             }
 
-            together.Clear();
+            batch.Clear();
         }
     }
 
-    private sealed record Work(Action Write, TaskCompletionSource Done);
+    private sealed record PendingWrite(Action Write, TaskCompletionSource Done);
 }

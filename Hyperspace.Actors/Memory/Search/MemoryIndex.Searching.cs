@@ -8,98 +8,98 @@ namespace Hyperspace.Actors.Memory.Search;
 internal sealed partial class MemoryIndex
 {
     // The weight of a word in the previous note, in the previous note if that is a question, in the next note, and in the note two before.
-    private const float Previous = 0.5f;
-    private const float Asked = 1;
-    private const float Next = 0.4f;
-    private const float SecondPrevious = 0.4f;
+    private const float PreviousNoteWeight = 0.5f;
+    private const float PreviousQuestionWeight = 1;
+    private const float NextNoteWeight = 0.4f;
+    private const float SecondPreviousNoteWeight = 0.4f;
 
     // Notes this close to the cutoff are still scored, to allow for rounding errors.
-    private const float Rounding = 0.999f;
+    private const float CutoffTolerance = 0.999f;
 
     // The number of postings whose notes are prefetched together.
-    private const int Together = 32;
+    private const int PrefetchBatchSize = 32;
 
     // The maximum buffer capacity for posting counts that is retained between queries.
-    private const int MaxKeptCounts = 1 << 18;
+    private const int MaxRetainedCapacity = 1 << 18;
 
-    private static readonly Comparer<(float Score, string Id)> Places = Comparer<(float Score, string Id)>.Create(
+    private static readonly Comparer<(float Score, string Id)> RankComparer = Comparer<(float Score, string Id)>.Create(
         (a, b) => a.Score != b.Score ? a.Score.CompareTo(b.Score) : string.CompareOrdinal(b.Id, a.Id)
     );
 
-    private readonly ScoreSums _noteScores = new();
-    private readonly ScoreSums _scopeScores = new();
+    private readonly Bm25Accumulator _noteScores = new();
+    private readonly Bm25Accumulator _scopeScores = new();
 
     // One entry for each posting counted in the current query.
-    private readonly List<(int Scope, int Term, int Count)> _ofScopes = [];
+    private readonly List<(int Scope, int Term, int Count)> _scopeTermCounts = [];
 
     /// <summary>Searches all vnodes for notes that contain any of the query's terms.</summary>
     /// <param name="terms">The query's terms.</param>
-    /// <param name="isWanted">Selects the notes that can be candidates. Other notes contribute only to the counts.</param>
+    /// <param name="filter">Selects the notes that can be candidates. Other notes contribute only to the counts.</param>
     /// <param name="limit">The maximum number of candidates.</param>
-    public RecallAnswer Search(IReadOnlyList<uint> terms, Func<NoteInfo, bool> isWanted, int limit) =>
-        Search(terms, QueriedVnodes.All, isWanted, limit, CancellationToken.None);
+    public RecallResult Search(IReadOnlyList<uint> terms, Func<NoteInfo, bool> filter, int limit) =>
+        Search(terms, QueriedVnodes.All, filter, limit, CancellationToken.None);
 
     /// <summary>Searches the given vnodes for notes that contain any of the query's terms.</summary>
     /// <param name="terms">The query's terms.</param>
     /// <param name="vnodes">The vnodes to search.</param>
-    /// <param name="isWanted">Selects the notes that can be candidates. Other notes contribute only to the counts.</param>
+    /// <param name="filter">Selects the notes that can be candidates. Other notes contribute only to the counts.</param>
     /// <param name="limit">The maximum number of candidates.</param>
     /// <param name="cancellationToken">A token that is checked only before the search starts.</param>
-    public RecallAnswer Search(IReadOnlyList<uint> terms, QueriedVnodes vnodes, Func<NoteInfo, bool> isWanted, int limit, CancellationToken cancellationToken)
+    public RecallResult Search(IReadOnlyList<uint> terms, QueriedVnodes vnodes, Func<NoteInfo, bool> filter, int limit, CancellationToken cancellationToken)
     {
         lock (_gate)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var (notes, scopes) = CountsOf(vnodes.IsAsked, terms.Count);
+            var (notes, scopes) = GetCounts(vnodes.IsSearched, terms.Count);
             if (notes.Count == 0 || terms.Count == 0)
             {
-                return RecallAnswer.None(terms.Count);
+                return RecallResult.None(terms.Count);
             }
 
-            var counted = CountsOf(vnodes.IsCounted, terms.Count);
+            var counted = GetCounts(vnodes.IsCounted, terms.Count);
             _noteScores.Begin(_entries.Count);
             _scopeScores.Begin(_scopesByNumber.Count);
-            _ofScopes.Clear();
-            var postings = terms.Select(_postings.Of).ToArray();
+            _scopeTermCounts.Clear();
+            var postings = terms.Select(_postings.GetPostings).ToArray();
             for (var term = 0; term < postings.Length; term++)
             {
-                (counted.Notes.WithTerm[term], counted.Scopes.WithTerm[term]) = AddTerm(postings[term], term, vnodes);
-                (notes.WithTerm[term], scopes.WithTerm[term]) = (_noteScores.WithTerm, _scopeScores.WithTerm);
-                _noteScores.EndTerm(notes, term, CollectionsMarshal.AsSpan(_lengthsAround));
+                (counted.Notes.DocumentFrequencies[term], counted.Scopes.DocumentFrequencies[term]) = AddTerm(postings[term], term, vnodes);
+                (notes.DocumentFrequencies[term], scopes.DocumentFrequencies[term]) = (_noteScores.DocumentFrequency, _scopeScores.DocumentFrequency);
+                _noteScores.EndTerm(notes, term, CollectionsMarshal.AsSpan(_contextLengths));
                 _scopeScores.EndTerm(scopes, term, CollectionsMarshal.AsSpan(_scopeLengths));
             }
 
-            var best = Best(isWanted, limit);
+            var best = SelectTopNotes(filter, limit);
             _noteScores.Clear();
             _scopeScores.Clear();
-            var answer = new RecallAnswer(counted.Notes, counted.Scopes, Candidates(best, postings));
-            if (_ofScopes.Capacity > MaxKeptCounts)
+            var result = new RecallResult(counted.Notes, counted.Scopes, CreateCandidates(best, postings));
+            if (_scopeTermCounts.Capacity > MaxRetainedCapacity)
             {
                 // Release the memory after an occasional query with very common words.
-                _ofScopes.Clear();
-                _ofScopes.TrimExcess();
+                _scopeTermCounts.Clear();
+                _scopeTermCounts.TrimExcess();
             }
 
-            return answer;
+            return result;
         }
     }
 
-    private (DocumentCounts Notes, DocumentCounts Scopes) CountsOf(Func<int, bool> isMeant, int terms)
+    private (DocumentCounts Notes, DocumentCounts Scopes) GetCounts(Func<int, bool> includeVnode, int terms)
     {
         var sum = new Totals();
         for (var vnode = 0; vnode < _totals.Length; vnode++)
         {
-            if (isMeant(vnode))
+            if (includeVnode(vnode))
             {
                 var totals = _totals[vnode];
                 sum.Notes += totals.Notes;
-                sum.LengthAround += totals.LengthAround;
+                sum.ContextLength += totals.ContextLength;
                 sum.Scopes += totals.Scopes;
                 sum.Length += totals.Length;
             }
         }
 
-        return (new DocumentCounts(sum.Notes, sum.LengthAround, new long[terms]), new DocumentCounts(sum.Scopes, sum.Length, new long[terms]));
+        return (new DocumentCounts(sum.Notes, sum.ContextLength, new long[terms]), new DocumentCounts(sum.Scopes, sum.Length, new long[terms]));
     }
 
     /// <summary>Adds a term to the scores. Returns the number of notes and scopes in the counted vnodes that contain the term.</summary>
@@ -108,30 +108,30 @@ internal sealed partial class MemoryIndex
         var entries = CollectionsMarshal.AsSpan(_entries);
         var vnodeOf = CollectionsMarshal.AsSpan(_vnodes);
         var (notes, scopes) = (0, 0);
-        Span<ulong> asked = stackalloc ulong[Together];
+        Span<ulong> selected = stackalloc ulong[PrefetchBatchSize];
         foreach (var part in postings)
         {
-            for (var rest = part.AsSpan(); rest.Length > 0; rest = rest[Math.Min(Together, rest.Length)..])
+            for (var rest = part.AsSpan(); rest.Length > 0; rest = rest[Math.Min(PrefetchBatchSize, rest.Length)..])
             {
                 // Prefetch the whole batch, so that the memory loads overlap.
                 var count = 0;
-                foreach (var posting in rest[..Math.Min(Together, rest.Length)])
+                foreach (var posting in rest[..Math.Min(PrefetchBatchSize, rest.Length)])
                 {
-                    var number = TermPostings.ItemOf(posting);
-                    if (vnodes.IsAsked(vnodeOf[number]))
+                    var number = TermPostings.GetItem(posting);
+                    if (vnodes.IsSearched(vnodeOf[number]))
                     {
-                        asked[count++] = posting;
-                        ProcessorCache.Fetch(ref entries[number]);
-                        _noteScores.Fetch(number);
+                        selected[count++] = posting;
+                        CpuCache.Prefetch(ref entries[number]);
+                        _noteScores.Prefetch(number);
                     }
                 }
 
-                foreach (var posting in asked[..count])
+                foreach (var posting in selected[..count])
                 {
-                    var (more, moreScopes) = AddPosting(posting, term, entries);
-                    if (vnodes.IsCounted(vnodeOf[TermPostings.ItemOf(posting)]))
+                    var (newNotes, newScopes) = AddPosting(posting, term, entries);
+                    if (vnodes.IsCounted(vnodeOf[TermPostings.GetItem(posting)]))
                     {
-                        (notes, scopes) = (notes + more, scopes + moreScopes);
+                        (notes, scopes) = (notes + newNotes, scopes + newScopes);
                     }
                 }
             }
@@ -146,42 +146,42 @@ internal sealed partial class MemoryIndex
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private (int Notes, int Scopes) AddPosting(ulong posting, int term, Span<Entry> entries)
     {
-        var (number, count) = (TermPostings.ItemOf(posting), TermPostings.CountOf(posting));
+        var (number, count) = (TermPostings.GetItem(posting), TermPostings.GetFrequency(posting));
         ref readonly var entry = ref entries[number];
-        var more = _noteScores.Add(number, count);
+        var newNotes = _noteScores.Add(number, count);
         if (entry.Previous != None)
         {
-            more += _noteScores.Add(entry.Previous, Next * count);
+            newNotes += _noteScores.Add(entry.Previous, NextNoteWeight * count);
         }
 
         if (entry.Next != None)
         {
-            more += _noteScores.Add(entry.Next, (entry.Asks ? Asked : Previous) * count);
+            newNotes += _noteScores.Add(entry.Next, (entry.IsQuestion ? PreviousQuestionWeight : PreviousNoteWeight) * count);
             var second = entries[entry.Next].Next;
-            more += second == None ? 0 : _noteScores.Add(second, SecondPrevious * count);
+            newNotes += second == None ? 0 : _noteScores.Add(second, SecondPreviousNoteWeight * count);
         }
 
-        _ofScopes.Add((entry.Scope, term, count));
-        return (more, _scopeScores.Add(entry.Scope, count));
+        _scopeTermCounts.Add((entry.Scope, term, count));
+        return (newNotes, _scopeScores.Add(entry.Scope, count));
     }
 
     /// <summary>Returns the top notes according to this index's own counts, best first.</summary>
-    private List<int> Best(Func<NoteInfo, bool> isWanted, int limit)
+    private List<int> SelectTopNotes(Func<NoteInfo, bool> filter, int limit)
     {
-        var best = new PriorityQueue<int, (float Score, string Id)>(Math.Min(limit, 2 * MemoryLimits.MaxFound) + 1, Places);
-        var (bestNote, bestScope, least, leastOfNote) = (_noteScores.Best, _scopeScores.Best, 0f, 0f);
+        var best = new PriorityQueue<int, (float Score, string Id)>(Math.Min(limit, 2 * MemoryLimits.MaxResults) + 1, RankComparer);
+        var (bestNote, bestScope, minScore, minNoteScore) = (_noteScores.MaxScore, _scopeScores.MaxScore, 0f, 0f);
         var entries = CollectionsMarshal.AsSpan(_entries);
         foreach (var number in _noteScores.Found)
         {
-            if (_noteScores[number] < leastOfNote)
+            if (_noteScores[number] < minNoteScore)
             {
                 // The note cannot reach the cutoff even with the best scope score.
                 continue;
             }
 
             ref readonly var entry = ref entries[number];
-            var score = (float)RecallAnswer.ScoreOf(_noteScores[number] / bestNote, _scopeScores[entry.Scope] / bestScope, entry.Asks);
-            if (score < least || !isWanted(_notes[number]!))
+            var score = (float)RecallResult.CombineScores(_noteScores[number] / bestNote, _scopeScores[entry.Scope] / bestScope, entry.IsQuestion);
+            if (score < minScore || !filter(_notes[number]!))
             {
                 continue;
             }
@@ -190,35 +190,35 @@ internal sealed partial class MemoryIndex
             if (best.Count > limit)
             {
                 best.Dequeue();
-                least = best.TryPeek(out _, out var last) ? last.Score : float.MaxValue;
-                leastOfNote = Rounding * (float)RecallAnswer.LeastItem(least) * bestNote;
+                minScore = best.TryPeek(out _, out var last) ? last.Score : float.MaxValue;
+                minNoteScore = CutoffTolerance * (float)RecallResult.GetMinItemScore(minScore) * bestNote;
             }
         }
 
-        return [.. best.UnorderedItems.OrderByDescending(item => item.Priority, Places).Select(item => item.Element)];
+        return [.. best.UnorderedItems.OrderByDescending(item => item.Priority, RankComparer).Select(item => item.Element)];
     }
 
     /// <summary>Builds candidates with the data that the caller needs to rescore the notes against the counts of all peers.</summary>
-    private List<Candidate> Candidates(IEnumerable<int> numbers, List<ArraySegment<ulong>>[] postings)
+    private List<Candidate> CreateCandidates(IEnumerable<int> numbers, List<ArraySegment<ulong>>[] postings)
     {
-        var (candidates, ofScopes) = (new List<Candidate>(), new Dictionary<int, float[]>());
+        var (candidates, frequenciesByScope) = (new List<Candidate>(), new Dictionary<int, float[]>());
         foreach (var number in numbers)
         {
             var (entry, note) = (_entries[number], _notes[number]!);
-            if (!ofScopes.TryGetValue(entry.Scope, out var ofScope))
+            if (!frequenciesByScope.TryGetValue(entry.Scope, out var scopeFrequencies))
             {
-                ofScopes[entry.Scope] = ofScope = new float[postings.Length];
+                frequenciesByScope[entry.Scope] = scopeFrequencies = new float[postings.Length];
             }
 
-            float[] frequencies = [.. postings.Select(ofTerm => FrequencyOf(ofTerm, number))];
-            candidates.Add(new Candidate(note.Id, frequencies, _lengthsAround[number], ofScope, _scopeLengths[entry.Scope], entry.Asks) { Note = note });
+            float[] frequencies = [.. postings.Select(termPostings => GetFrequency(termPostings, number))];
+            candidates.Add(new Candidate(note.Id, frequencies, _contextLengths[number], scopeFrequencies, _scopeLengths[entry.Scope], entry.IsQuestion) { Note = note });
         }
 
-        foreach (var (scope, term, count) in CollectionsMarshal.AsSpan(_ofScopes))
+        foreach (var (scope, term, count) in CollectionsMarshal.AsSpan(_scopeTermCounts))
         {
-            if (ofScopes.TryGetValue(scope, out var ofScope))
+            if (frequenciesByScope.TryGetValue(scope, out var scopeFrequencies))
             {
-                ofScope[term] += count;
+                scopeFrequencies[term] += count;
             }
         }
 
@@ -226,15 +226,15 @@ internal sealed partial class MemoryIndex
     }
 
     /// <summary>Returns a term's frequency in a note, including the weighted contribution of adjacent notes.</summary>
-    private float FrequencyOf(List<ArraySegment<ulong>> postings, int number)
+    private float GetFrequency(List<ArraySegment<ulong>> postings, int number)
     {
         var entry = _entries[number];
-        var frequency = TermPostings.CountOf(postings, number) + (entry.Next == None ? 0 : Next * TermPostings.CountOf(postings, entry.Next));
+        var frequency = TermPostings.GetFrequency(postings, number) + (entry.Next == None ? 0 : NextNoteWeight * TermPostings.GetFrequency(postings, entry.Next));
         if (entry.Previous != None)
         {
             var previous = _entries[entry.Previous];
-            frequency += (previous.Asks ? Asked : Previous) * TermPostings.CountOf(postings, entry.Previous);
-            frequency += previous.Previous == None ? 0 : SecondPrevious * TermPostings.CountOf(postings, previous.Previous);
+            frequency += (previous.IsQuestion ? PreviousQuestionWeight : PreviousNoteWeight) * TermPostings.GetFrequency(postings, entry.Previous);
+            frequency += previous.Previous == None ? 0 : SecondPreviousNoteWeight * TermPostings.GetFrequency(postings, previous.Previous);
         }
 
         return frequency;

@@ -11,10 +11,10 @@ namespace Hyperspace.Actors.Memory.Search;
 internal sealed partial class MemoryIndex
 {
     private const int None = -1;
-    private const int MinRemoved = 1024;
+    private const int MinRemovedForCompaction = 1024;
 
     // A sentinel vnode for removed notes, which is never searched.
-    private const short Removed = MemoryLimits.Vnodes;
+    private const short RemovedVnode = MemoryLimits.VnodeCount;
 
     private readonly Lock _gate = new();
     private readonly TermPostings _postings = new();
@@ -24,13 +24,13 @@ internal sealed partial class MemoryIndex
     private readonly List<short> _vnodes = [];
 
     // The word count of each note plus its adjacent notes.
-    private readonly List<int> _lengthsAround = [];
+    private readonly List<int> _contextLengths = [];
     private readonly List<NoteInfo?> _notes = [];
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
     private readonly Dictionary<MemoryScope, Scope> _scopes = [];
     private readonly List<Scope> _scopesByNumber = [];
     private readonly List<int> _scopeLengths = [];
-    private readonly Totals[] _totals = new Totals[MemoryLimits.Vnodes];
+    private readonly Totals[] _totals = new Totals[MemoryLimits.VnodeCount];
     private int _removed;
 
     /// <summary>
@@ -58,7 +58,7 @@ internal sealed partial class MemoryIndex
                 return;
             }
 
-            var (scope, number) = (ScopeOf(note.Scope), _entries.Count);
+            var (scope, number) = (GetOrAddScope(note.Scope), _entries.Count);
             scope.Numbers.Add((note.Seq, note.Id), number);
             var at = scope.Numbers.IndexOfKey((note.Seq, note.Id));
             var (previous, next) = (scope.At(at - 1), scope.At(at + 1));
@@ -67,17 +67,17 @@ internal sealed partial class MemoryIndex
                 {
                     Scope = scope.Number,
                     Length = words.Length,
-                    Asks = words.Asks,
+                    IsQuestion = words.IsQuestion,
                 }
             );
             _vnodes.Add(scope.Vnode);
             _notes.Add(note);
-            _lengthsAround.Add(0);
+            _contextLengths.Add(0);
             Link(previous, number);
             Link(number, next);
-            Measure(number);
-            MeasureNear(previous, next);
-            Count(scope, 1, words.Length);
+            UpdateContextLength(number);
+            UpdateAdjacentContextLengths(previous, next);
+            UpdateTotals(scope, 1, words.Length);
             _postings.Add(number, words.Terms);
         }
     }
@@ -94,13 +94,13 @@ internal sealed partial class MemoryIndex
 
             var (entry, scope) = (_entries[number], _scopesByNumber[_entries[number].Scope]);
             scope.Numbers.Remove((_notes[number]!.Seq, id));
-            Count(scope, -1, -entry.Length);
-            _totals[scope.Vnode].LengthAround -= _lengthsAround[number];
+            UpdateTotals(scope, -1, -entry.Length);
+            _totals[scope.Vnode].ContextLength -= _contextLengths[number];
             _notes[number] = null;
-            _vnodes[number] = Removed;
+            _vnodes[number] = RemovedVnode;
             Link(entry.Previous, entry.Next);
-            MeasureNear(entry.Previous, entry.Next);
-            if (++_removed > Math.Max(MinRemoved, _numbers.Count))
+            UpdateAdjacentContextLengths(entry.Previous, entry.Next);
+            if (++_removed > Math.Max(MinRemovedForCompaction, _numbers.Count))
             {
                 Compact();
             }
@@ -115,15 +115,15 @@ internal sealed partial class MemoryIndex
             if (_totals[vnode].Notes > 0)
             {
                 // Remove from the end, so that no other entries have to shift.
-                var ids = _scopes.Values.Where(scope => scope.Vnode == vnode).SelectMany(scope => scope.Numbers.Keys.Reverse()).Select(place => place.Id);
+                var ids = _scopes.Values.Where(scope => scope.Vnode == vnode).SelectMany(scope => scope.Numbers.Keys.Reverse()).Select(key => key.Id);
                 ids.ToList().ForEach(Remove);
             }
         }
     }
 
-    private ref Entry EntryOf(int number) => ref CollectionsMarshal.AsSpan(_entries)[number];
+    private ref Entry GetEntry(int number) => ref CollectionsMarshal.AsSpan(_entries)[number];
 
-    private Scope ScopeOf(MemoryScope key)
+    private Scope GetOrAddScope(MemoryScope key)
     {
         if (!_scopes.TryGetValue(key, out var scope))
         {
@@ -135,7 +135,7 @@ internal sealed partial class MemoryIndex
         return scope;
     }
 
-    private void Count(Scope scope, int notes, int length)
+    private void UpdateTotals(Scope scope, int notes, int length)
     {
         ref var totals = ref _totals[scope.Vnode];
         totals.Notes += notes;
@@ -148,24 +148,24 @@ internal sealed partial class MemoryIndex
     {
         if (previous != None)
         {
-            EntryOf(previous).Next = next;
+            GetEntry(previous).Next = next;
         }
 
         if (next != None)
         {
-            EntryOf(next).Previous = previous;
+            GetEntry(next).Previous = previous;
         }
     }
 
     /// <summary>Recomputes the context lengths that are affected by a change between two notes.</summary>
-    private void MeasureNear(int previous, int next)
+    private void UpdateAdjacentContextLengths(int previous, int next)
     {
-        Measure(previous);
-        Measure(next);
-        Measure(next == None ? None : _entries[next].Next);
+        UpdateContextLength(previous);
+        UpdateContextLength(next);
+        UpdateContextLength(next == None ? None : _entries[next].Next);
     }
 
-    private void Measure(int number)
+    private void UpdateContextLength(int number)
     {
         if (number == None)
         {
@@ -174,12 +174,12 @@ internal sealed partial class MemoryIndex
 
         var entry = _entries[number];
         var previous = entry.Previous;
-        var length = entry.Length + WordsOf(previous) + WordsOf(entry.Next) + (previous == None ? 0 : WordsOf(_entries[previous].Previous));
-        _totals[_vnodes[number]].LengthAround += length - _lengthsAround[number];
-        _lengthsAround[number] = length;
+        var length = entry.Length + GetWordCount(previous) + GetWordCount(entry.Next) + (previous == None ? 0 : GetWordCount(_entries[previous].Previous));
+        _totals[_vnodes[number]].ContextLength += length - _contextLengths[number];
+        _contextLengths[number] = length;
     }
 
-    private int WordsOf(int number) => number == None ? 0 : _entries[number].Length;
+    private int GetWordCount(int number) => number == None ? 0 : _entries[number].Length;
 
     /// <summary>Renumbers the remaining notes to reclaim the space of removed notes.</summary>
     private void Compact()
@@ -199,14 +199,14 @@ internal sealed partial class MemoryIndex
                 entry.Previous = entry.Previous == None ? None : numbers[entry.Previous];
                 entry.Next = entry.Next == None ? None : numbers[entry.Next];
                 (_entries[numbers[old]], _notes[numbers[old]], _numbers[note.Id]) = (entry, note, numbers[old]);
-                (_lengthsAround[numbers[old]], _vnodes[numbers[old]]) = (_lengthsAround[old], _vnodes[old]);
+                (_contextLengths[numbers[old]], _vnodes[numbers[old]]) = (_contextLengths[old], _vnodes[old]);
             }
         }
 
         _entries.RemoveRange(count, numbers.Length - count);
         _vnodes.RemoveRange(count, numbers.Length - count);
         _notes.RemoveRange(count, numbers.Length - count);
-        _lengthsAround.RemoveRange(count, numbers.Length - count);
+        _contextLengths.RemoveRange(count, numbers.Length - count);
         _removed = 0;
         int[] lengths = [.. _scopeLengths];
         _scopesByNumber.Clear();
@@ -225,7 +225,7 @@ internal sealed partial class MemoryIndex
             for (var i = 0; i < scope.Numbers.Count; i++)
             {
                 scope.Numbers.SetValueAtIndex(i, numbers[scope.Numbers.GetValueAtIndex(i)]);
-                EntryOf(scope.Numbers.GetValueAtIndex(i)).Scope = scope.Number;
+                GetEntry(scope.Numbers.GetValueAtIndex(i)).Scope = scope.Number;
             }
         }
     }
@@ -237,7 +237,7 @@ internal sealed partial class MemoryIndex
         public int Previous = None;
         public int Next = None;
         public int Length;
-        public bool Asks;
+        public bool IsQuestion;
     }
 
     /// <summary>The note and word totals of one vnode.</summary>
@@ -245,13 +245,13 @@ internal sealed partial class MemoryIndex
     {
         public int Notes;
         public long Length;
-        public long LengthAround;
+        public long ContextLength;
         public int Scopes;
     }
 
     private sealed class Scope(short vnode)
     {
-        private static readonly Comparer<(ulong Seq, string Id)> Places = Comparer<(ulong Seq, string Id)>.Create(
+        private static readonly Comparer<(ulong Seq, string Id)> SequenceComparer = Comparer<(ulong Seq, string Id)>.Create(
             (a, b) => a.Seq != b.Seq ? a.Seq.CompareTo(b.Seq) : string.CompareOrdinal(a.Id, b.Id)
         );
 
@@ -262,7 +262,7 @@ internal sealed partial class MemoryIndex
         /// <summary>
         /// The scope's notes in sequence order. Notes with the same sequence number, which can occur after an author's disk loss, are ordered by id.
         /// </summary>
-        public SortedList<(ulong Seq, string Id), int> Numbers { get; } = new(Places);
+        public SortedList<(ulong Seq, string Id), int> Numbers { get; } = new(SequenceComparer);
 
         public int At(int index) => index >= 0 && index < Numbers.Count ? Numbers.Values[index] : None;
     }

@@ -3,8 +3,8 @@ namespace Hyperspace.Actors.Memory.Search;
 /// <summary>The set of vnodes that a query covers.</summary>
 internal sealed class QueriedVnodes
 {
-    private readonly bool[] _asked = new bool[MemoryLimits.Vnodes + 1];
-    private readonly bool[] _counted = new bool[MemoryLimits.Vnodes + 1];
+    private readonly bool[] _searched = new bool[MemoryLimits.VnodeCount + 1];
+    private readonly bool[] _counted = new bool[MemoryLimits.VnodeCount + 1];
 
     /// <param name="counted">The vnodes that are searched and included in the document counts.</param>
     /// <param name="uncounted">The vnodes that are searched but counted by another replica.</param>
@@ -12,20 +12,20 @@ internal sealed class QueriedVnodes
     {
         foreach (var vnode in counted)
         {
-            _asked[vnode] = _counted[vnode] = true;
+            _searched[vnode] = _counted[vnode] = true;
         }
 
         foreach (var vnode in uncounted)
         {
-            _asked[vnode] = true;
+            _searched[vnode] = true;
         }
     }
 
     /// <summary>The set in which every vnode is searched and counted.</summary>
-    public static QueriedVnodes All { get; } = new(Enumerable.Range(0, MemoryLimits.Vnodes), []);
+    public static QueriedVnodes All { get; } = new(Enumerable.Range(0, MemoryLimits.VnodeCount), []);
 
     /// <summary>Returns whether a vnode is searched.</summary>
-    public bool IsAsked(int vnode) => _asked[vnode];
+    public bool IsSearched(int vnode) => _searched[vnode];
 
     /// <summary>Returns whether a vnode is included in the document counts.</summary>
     public bool IsCounted(int vnode) => _counted[vnode];

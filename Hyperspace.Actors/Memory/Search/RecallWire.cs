@@ -13,7 +13,7 @@ internal static class RecallWire
         {
             Count = (uint)counts.Count,
             Length = (ulong)counts.Length,
-            WithTerm = { counts.WithTerm.Select(count => (uint)count) },
+            WithTerm = { counts.DocumentFrequencies.Select(count => (uint)count) },
         };
 
     /// <summary>Converts a candidate to its wire message. The record is omitted if the envelope is null.</summary>
@@ -27,7 +27,7 @@ internal static class RecallWire
             ScopeLength = (uint)candidate.ScopeLength,
             ReplacedBy = candidate.ReplacedBy ?? "",
             Id = ByteString.CopyFrom(Convert.FromHexString(candidate.Id)),
-            Asks = candidate.Asks,
+            Asks = candidate.IsQuestion,
         };
 
     /// <summary>Parses a peer's document counts. Returns null if they are inconsistent.</summary>
@@ -51,7 +51,7 @@ internal static class RecallWire
                 candidate.Asks
             )
             {
-                ReplacedBy = Records.NoteId.Read(candidate.ReplacedBy) is null ? null : candidate.ReplacedBy,
+                ReplacedBy = Records.NoteId.Parse(candidate.ReplacedBy) is null ? null : candidate.ReplacedBy,
             }
             : null;
 }

@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Memory.Search;
 /// <summary>Stems words with the <c>porter</c> and <c>unicode61</c> tokenizers of SQLite's full-text search (FTS5). This type is thread-safe.</summary>
 internal sealed class Stemmer : IDisposable
 {
-    private const int MaxKnown = 65_536;
+    private const int MaxCachedWords = 65_536;
 
     private const string Schema = """
         CREATE VIRTUAL TABLE words USING fts5 (word, content='', contentless_delete=1, tokenize='porter unicode61 remove_diacritics 2');
@@ -15,7 +15,7 @@ internal sealed class Stemmer : IDisposable
         """;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, uint> _known = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, uint> _cache = new(StringComparer.Ordinal);
     private readonly SqliteConnection _connection = SqliteFile.Open(SqliteFile.InMemory, Schema);
     private readonly SqliteCommand _insert;
     private readonly SqliteCommand _read;
@@ -35,17 +35,17 @@ internal sealed class Stemmer : IDisposable
     {
         lock (_gate)
         {
-            if (_known.TryGetValue(word, out var hash))
+            if (_cache.TryGetValue(word, out var hash))
             {
                 return hash;
             }
 
-            if (_known.Count >= MaxKnown)
+            if (_cache.Count >= MaxCachedWords)
             {
-                _known.Clear();
+                _cache.Clear();
             }
 
-            return _known[word] = Fnv1a.Hash(StemOf(word));
+            return _cache[word] = Fnv1a.Hash(Stem(word));
         }
     }
 
@@ -58,7 +58,7 @@ internal sealed class Stemmer : IDisposable
         _connection.Dispose();
     }
 
-    private string StemOf(string word)
+    private string Stem(string word)
     {
         _insert.Parameters[0].Value = word;
         _insert.ExecuteNonQuery();

@@ -16,29 +16,29 @@ internal sealed class TermPostings
     private const int MaxCount = (1 << CountBits) - 1;
 
     // Every query scans the whole buffer, so it is kept small.
-    private const int MaxLatest = 1024;
+    private const int MaxBuffered = 1024;
 
     // Each segment is at least this many times larger than the next.
-    private const int Ratio = 4;
+    private const int MergeRatio = 4;
 
-    private readonly List<ulong> _latest = [];
-    private readonly List<ulong[]> _parts = [];
+    private readonly List<ulong> _buffer = [];
+    private readonly List<ulong[]> _segments = [];
 
     /// <summary>Returns the item number of a posting.</summary>
-    public static int ItemOf(ulong posting) => (int)((uint)posting >> CountBits);
+    public static int GetItem(ulong posting) => (int)((uint)posting >> CountBits);
 
     /// <summary>Returns the term frequency of a posting, which is capped at 31.</summary>
-    public static int CountOf(ulong posting) => (int)(posting & MaxCount);
+    public static int GetFrequency(ulong posting) => (int)(posting & MaxCount);
 
     /// <summary>Returns an item's term frequency from the postings of one term, or 0 if the item is not in them.</summary>
-    public static int CountOf(IReadOnlyList<ArraySegment<ulong>> postings, int item)
+    public static int GetFrequency(IReadOnlyList<ArraySegment<ulong>> postings, int item)
     {
-        foreach (var part in postings)
+        foreach (var segment in postings)
         {
-            if (ItemOf(part[^1]) >= item)
+            if (GetItem(segment[^1]) >= item)
             {
-                var at = ~part.AsSpan().BinarySearch((part[0] & ~(ulong)uint.MaxValue) | ((ulong)(uint)item << CountBits));
-                return ItemOf(part[at]) == item ? CountOf(part[at]) : 0;
+                var at = ~segment.AsSpan().BinarySearch((segment[0] & ~(ulong)uint.MaxValue) | ((ulong)(uint)item << CountBits));
+                return GetItem(segment[at]) == item ? GetFrequency(segment[at]) : 0;
             }
         }
 
@@ -50,68 +50,68 @@ internal sealed class TermPostings
     {
         foreach (var (term, count) in terms)
         {
-            _latest.Add(((ulong)term << 32) | ((ulong)(uint)item << CountBits) | (uint)Math.Min(count, MaxCount));
+            _buffer.Add(((ulong)term << 32) | ((ulong)(uint)item << CountBits) | (uint)Math.Min(count, MaxCount));
         }
 
-        if (_latest.Count < MaxLatest)
+        if (_buffer.Count < MaxBuffered)
         {
             return;
         }
 
-        _latest.Sort();
-        ulong[] part = [.. _latest];
-        _latest.Clear();
-        for (; _parts is [.., var last] && last.Length < Ratio * part.Length; _parts.RemoveAt(_parts.Count - 1))
+        _buffer.Sort();
+        ulong[] segment = [.. _buffer];
+        _buffer.Clear();
+        for (; _segments is [.., var last] && last.Length < MergeRatio * segment.Length; _segments.RemoveAt(_segments.Count - 1))
         {
-            part = Merge(last, part);
+            segment = Merge(last, segment);
         }
 
-        _parts.Add(part);
+        _segments.Add(segment);
     }
 
     /// <summary>Assigns new numbers to the items, preserving their order.</summary>
     /// <param name="numbers">The new number of each item. A negative number removes the item.</param>
     public void Renumber(int[] numbers)
     {
-        for (var i = 0; i < _parts.Count; i++)
+        for (var i = 0; i < _segments.Count; i++)
         {
-            _parts[i] = [.. Renumbered(_parts[i], numbers)];
+            _segments[i] = [.. Renumbered(_segments[i], numbers)];
         }
 
-        _parts.RemoveAll(part => part.Length == 0);
-        List<ulong> latest = [.. Renumbered(_latest, numbers)];
-        _latest.Clear();
-        _latest.AddRange(latest);
+        _segments.RemoveAll(segment => segment.Length == 0);
+        List<ulong> buffered = [.. Renumbered(_buffer, numbers)];
+        _buffer.Clear();
+        _buffer.AddRange(buffered);
     }
 
     /// <summary>Returns the postings of a term as non-empty segments, ordered by item.</summary>
-    public List<ArraySegment<ulong>> Of(uint term)
+    public List<ArraySegment<ulong>> GetPostings(uint term)
     {
-        var (found, first) = (new List<ArraySegment<ulong>>(_parts.Count + 1), (ulong)term << 32);
-        foreach (var part in _parts)
+        var (found, first) = (new List<ArraySegment<ulong>>(_segments.Count + 1), (ulong)term << 32);
+        foreach (var segment in _segments)
         {
             // The search key has a frequency of 0, so it never equals a real posting.
-            var start = ~part.AsSpan().BinarySearch(first);
-            var end = part.AsSpan(start).BinarySearch(first | uint.MaxValue);
+            var start = ~segment.AsSpan().BinarySearch(first);
+            var end = segment.AsSpan(start).BinarySearch(first | uint.MaxValue);
             var length = end < 0 ? ~end : end + 1;
             if (length > 0)
             {
-                found.Add(new ArraySegment<ulong>(part, start, length));
+                found.Add(new ArraySegment<ulong>(segment, start, length));
             }
         }
 
-        var latest = new List<ulong>();
-        foreach (var posting in CollectionsMarshal.AsSpan(_latest))
+        var buffered = new List<ulong>();
+        foreach (var posting in CollectionsMarshal.AsSpan(_buffer))
         {
             if (posting >> 32 == term)
             {
-                latest.Add(posting);
+                buffered.Add(posting);
             }
         }
 
-        if (latest.Count > 0)
+        if (buffered.Count > 0)
         {
-            found.Add(latest.ToArray());
+            found.Add(buffered.ToArray());
         }
 
         return found;
@@ -119,8 +119,8 @@ internal sealed class TermPostings
 
     private static IEnumerable<ulong> Renumbered(IEnumerable<ulong> postings, int[] numbers) =>
         postings
-            .Where(posting => numbers[ItemOf(posting)] >= 0)
-            .Select(posting => (posting & ~((ulong)MaxItem << CountBits)) | ((ulong)(uint)numbers[ItemOf(posting)] << CountBits));
+            .Where(posting => numbers[GetItem(posting)] >= 0)
+            .Select(posting => (posting & ~((ulong)MaxItem << CountBits)) | ((ulong)(uint)numbers[GetItem(posting)] << CountBits));
 
     private static ulong[] Merge(ulong[] first, ulong[] second)
     {

@@ -32,7 +32,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
     public MemoryShardActor(int vnode, MemoryServices services)
     {
         (_vnode, _services, _writeFailures) = (vnode, services, Self);
-        _records = Empty();
+        _records = ResetRecords();
         Receive<ShardMessages.Put>(OnPut);
         Receive<ShardMessages.Compare>(compare => Sender.Tell(SetReconciliation.Answer(compare.Request, _records.Ids, Find)));
         Receive<ShardMessages.FindMissing>(missing =>
@@ -52,11 +52,11 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
                 return;
             }
 
-            var gone = _records.Notes.Select(note => (note.Scope.Author, -(long)note.Bytes)).ToList();
-            _records = Empty();
-            _services.Held.Open(_vnode, _records);
-            OnWritten(services.Store.DropAsync(_vnode), ActorRefs.Nobody);
-            TellContent(gone);
+            var freedBytes = _records.Notes.Select(note => (note.Scope.Author, -(long)note.Bytes)).ToList();
+            _records = ResetRecords();
+            _services.LocalReplicas.Open(_vnode, _records);
+            ReplyAfterWrite(services.Store.DropAsync(_vnode), ActorRefs.Nobody);
+            NotifyContentChanged(freedBytes);
         });
         Receive<ExpiryDue>(_ => Expire());
         Receive<WriteFailed>(failed => throw new IOException($"Failed to write vnode {_vnode}; reloading it.", failed.Cause));
@@ -69,8 +69,8 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
     protected override void PreStart()
     {
         _records.Load([.. _services.Store.Load(_vnode).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>()]);
-        _services.Held.Open(_vnode, _records);
-        TellContent([]);
+        _services.LocalReplicas.Open(_vnode, _records);
+        NotifyContentChanged([]);
         Timers.StartPeriodicTimer(nameof(ExpiryDue), ExpiryDue.Instance, TimeSpan.Zero, ExpiryInterval);
     }
 
@@ -96,7 +96,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         // Update the quota before replying, so that the author's next note is checked against the new usage.
         if (added.Count + removed.Count > 0)
         {
-            TellContent(
+            NotifyContentChanged(
                 added
                     .Select(envelope => (Author: envelope.Author.ToString(), Bytes: (long)envelope.Bytes.Length))
                     .Concat(removed.Select(note => (note.Scope.Author, -(long)note.Bytes)))
@@ -104,7 +104,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         }
 
         // Write even if all records were already present. An earlier write of them may still be in flight, and writes complete in order.
-        OnWritten(_services.Store.WriteAsync(new MemoryChange(_vnode, added, [.. removed.Select(note => note.Id)])), Sender);
+        ReplyAfterWrite(_services.Store.WriteAsync(new MemoryChange(_vnode, added, [.. removed.Select(note => note.Id)])), Sender);
     }
 
     /// <summary>Deletes expired notes.</summary>
@@ -115,15 +115,15 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         if (expired.Count > 0)
         {
             expired.ForEach(note => _records.Remove(note.Id));
-            OnWritten(_services.Store.WriteAsync(new MemoryChange(_vnode, [], [.. expired.Select(note => note.Id)])), ActorRefs.Nobody);
-            TellContent(expired.Select(note => (note.Scope.Author, -(long)note.Bytes)));
+            ReplyAfterWrite(_services.Store.WriteAsync(new MemoryChange(_vnode, [], [.. expired.Select(note => note.Id)])), ActorRefs.Nobody);
+            NotifyContentChanged(expired.Select(note => (note.Scope.Author, -(long)note.Bytes)));
         }
     }
 
     /// <summary>Replies to the caller once a write has completed. Until then, the in-memory state is ahead of the disk.</summary>
-    private void OnWritten(Task write, IActorRef asker) =>
-        WrittenAsync(write)
-            .PipeTo(asker, Self, failure: e =>
+    private void ReplyAfterWrite(Task write, IActorRef caller) =>
+        AwaitWriteAsync(write)
+            .PipeTo(caller, Self, failure: e =>
             {
                 if (e is DatabaseException)
                 {
@@ -136,10 +136,10 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
             });
 
     // Replicas never decrypt private notes, even this peer's own, which are searched in its local notes instead.
-    private MemorySet Empty()
+    private MemorySet ResetRecords()
     {
-        _services.Held.Index.Clear(_vnode);
-        return new MemorySet(_services.Words, item => item.Item.Open, _services.Held.Index);
+        _services.LocalReplicas.Index.Clear(_vnode);
+        return new MemorySet(_services.Tokenizer, item => item.Item.Open, _services.LocalReplicas.Index);
     }
 
     private (IReadOnlyList<SignedEnvelope> Found, int LookedFor) Find(IReadOnlyList<byte[]> ids, int maxBytes)
@@ -173,10 +173,10 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         }
     }
 
-    private Task<string?> PullAsync(PeerId peer, IdSet own, IActorRef holder, CancellationToken cancellationToken) =>
-        _services.Neighbours.PullAsync(
+    private Task<string?> PullAsync(PeerId peer, IdSet localIds, IActorRef replicaHost, CancellationToken cancellationToken) =>
+        _services.SyncClient.PullAsync(
             peer,
-            new SetReconciliation(_vnode.ToString(System.Globalization.CultureInfo.InvariantCulture), own),
+            new SetReconciliation(_vnode.ToString(System.Globalization.CultureInfo.InvariantCulture), localIds),
             async (envelopes, wasWanted) =>
             {
                 var records = envelopes
@@ -185,7 +185,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
                     .Where(record => wasWanted(record.Id) && record.Scope.Vnode == _vnode)
                     .ToList();
                 return records.Count == 0
-                    || await holder.Ask<object>(new ShardMessages.Put(_vnode, records), MemoryServices.Timeout, cancellationToken).ConfigureAwait(false)
+                    || await replicaHost.Ask<object>(new ShardMessages.Put(_vnode, records), MemoryServices.Timeout, cancellationToken).ConfigureAwait(false)
                         is Akka.Done;
             },
             cancellationToken
@@ -202,18 +202,18 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         PullNext();
     }
 
-    private static async Task<object> WrittenAsync(Task write)
+    private static async Task<object> AwaitWriteAsync(Task write)
     {
         await write.ConfigureAwait(false);
         return Akka.Done.Instance;
     }
 
-    private void TellContent(IEnumerable<(string Author, long Bytes)> changes) =>
+    private void NotifyContentChanged(IEnumerable<(string Author, long Bytes)> changes) =>
         Context.Parent.Tell(
             new ShardMessages.Changed(
                 _vnode,
                 Content,
-                changes.GroupBy(change => change.Author).ToDictionary(ofAuthor => ofAuthor.Key, ofAuthor => ofAuthor.Sum(change => change.Bytes))
+                changes.GroupBy(change => change.Author).ToDictionary(authorChanges => authorChanges.Key, authorChanges => authorChanges.Sum(change => change.Bytes))
             )
         );
 

@@ -5,7 +5,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Shards;
 
-/// <summary>The messages handled by <see cref="MemoryHolderActor"/> and its <see cref="MemoryShardActor"/> children.</summary>
+/// <summary>The messages handled by <see cref="ReplicaHostActor"/> and its <see cref="MemoryShardActor"/> children.</summary>
 internal static class ShardMessages
 {
     /// <summary>Stores records of one vnode. The reply is <c>Done</c> once they are on disk, or a refusal.</summary>
@@ -31,9 +31,9 @@ internal static class ShardMessages
     public sealed record Changed(int Vnode, VnodeContent Content, IReadOnlyDictionary<string, long> Bytes);
 
     /// <summary>A verified announcement from another peer.</summary>
-    /// <param name="Holder">The announcing peer and the vnodes that it hosts.</param>
-    /// <param name="Leaves">Whether the peer has stopped hosting vnodes.</param>
-    public sealed record Announced(Holder Holder, bool Leaves);
+    /// <param name="Replica">The announcing peer and the vnodes that it hosts.</param>
+    /// <param name="IsLeaving">Whether the peer has stopped hosting vnodes.</param>
+    public sealed record Announced(ReplicaPeer Replica, bool IsLeaving);
 
     /// <summary>Requests this peer's current announcement. The reply is the serialized envelope.</summary>
     public sealed record GetAnnouncement

@@ -11,17 +11,17 @@ namespace Hyperspace.Actors.Memory.Shards;
 /// <param name="options">The memory options that define the quotas.</param>
 internal sealed class StorageQuota(string self, MemoryOptions options)
 {
-    private const long MegaByte = 1_048_576;
+    private const long Megabyte = 1_048_576;
 
     // Forget and replacement records are small and must be accepted even when the quota is full, so they get extra headroom.
-    private const int Reserve = 16;
+    private const int ReserveDivisor = 16;
 
     // Identities are free to create. Without this limit, a few dozen fake authors could fill a replica peer.
-    private const int StrangersShare = 2;
+    private const int StrangerQuotaDivisor = 2;
 
     private readonly List<StorageGrant> _grants = [];
-    private readonly Dictionary<string, long> _bytes = new(StringComparer.Ordinal);
-    private long _all;
+    private readonly Dictionary<string, long> _bytesByAuthor = new(StringComparer.Ordinal);
+    private long _totalBytes;
 
     /// <summary>Adds a quota grant for an author and removes expired grants.</summary>
     public void Add(StorageGrant grant, DateTimeOffset now)
@@ -33,8 +33,8 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
     /// <summary>Adjusts an author's storage usage by a number of bytes, which may be negative.</summary>
     public void Add(string author, long bytes)
     {
-        _all += bytes;
-        _bytes[author] = _bytes.GetValueOrDefault(author) + bytes;
+        _totalBytes += bytes;
+        _bytesByAuthor[author] = _bytesByAuthor.GetValueOrDefault(author) + bytes;
     }
 
     /// <summary>
@@ -42,40 +42,40 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
     /// disk.
     /// </summary>
     /// <param name="records">The records to store.</param>
-    /// <param name="isHolder">Returns whether an author hosts replicas itself.</param>
+    /// <param name="isReplicaPeer">Returns whether an author hosts replicas itself.</param>
     /// <param name="now">The current time.</param>
-    public Refusal? Refuse(IEnumerable<MemoryRecord> records, Func<string, bool> isHolder, DateTimeOffset now) =>
+    public Refusal? CheckQuota(IEnumerable<MemoryRecord> records, Func<string, bool> isReplicaPeer, DateTimeOffset now) =>
         records
             .Where(record => record.Scope.Author != self)
             .GroupBy(record => record.Scope.Author)
-            .Select(ofAuthor =>
-                Refuse(ofAuthor.Key, ofAuthor.Sum(record => (long)record.Envelope.Bytes.Length), ofAuthor.Any(record => record is ItemRecord), isHolder, now)
+            .Select(authorRecords =>
+                CheckQuota(authorRecords.Key, authorRecords.Sum(record => (long)record.Envelope.Bytes.Length), authorRecords.Any(record => record is ItemRecord), isReplicaPeer, now)
             )
             .FirstOrDefault(refusal => refusal is not null);
 
-    private Refusal? Refuse(string author, long more, bool hasNotes, Func<string, bool> isHolder, DateTimeOffset now)
+    private Refusal? CheckQuota(string author, long additionalBytes, bool hasNotes, Func<string, bool> isReplicaPeer, DateTimeOffset now)
     {
         var paid = _grants.Where(grant => now < grant.Until).ToLookup(grant => grant.Author, grant => grant.Bytes, StringComparer.Ordinal);
-        var room = options.FreeBytesPerAuthor + paid[author].Sum();
-        var reserve = hasNotes ? 0 : (room / Reserve) + MegaByte;
-        var held = _bytes.GetValueOrDefault(author);
-        if (held + more > room + reserve)
+        var quota = options.FreeBytesPerAuthor + paid[author].Sum();
+        var reserve = hasNotes ? 0 : (quota / ReserveDivisor) + Megabyte;
+        var used = _bytesByAuthor.GetValueOrDefault(author);
+        if (used + additionalBytes > quota + reserve)
         {
             return new Refusal(
                 ErrorCodes.TooLarge,
-                $"Storage quota exceeded on peer {self}: you use {held / MegaByte} MB of {room / MegaByte} MB. "
+                $"Storage quota exceeded on peer {self}: you use {used / Megabyte} MB of {quota / Megabyte} MB. "
                     + $"Forget notes that you no longer need, or buy more quota if the peer sells \"memory-storage\"."
             );
         }
 
-        if (_all + more > options.MaxBytes + reserve)
+        if (_totalBytes + additionalBytes > options.MaxBytes + reserve)
         {
-            return new Refusal(ErrorCodes.TooLarge, $"Peer {self} has reached its total storage quota, with {_all / MegaByte} MB of notes stored.");
+            return new Refusal(ErrorCodes.TooLarge, $"Peer {self} has reached its total storage quota, with {_totalBytes / Megabyte} MB of notes stored.");
         }
 
         // Check total usage first, so that authors are not classified while there is ample capacity.
-        var ofStrangers = (options.MaxBytes / StrangersShare) + reserve;
-        return _all + more > ofStrangers && IsStranger(author) && _bytes.Where(held => IsStranger(held.Key)).Sum(held => held.Value) + more > ofStrangers
+        var strangerQuota = (options.MaxBytes / StrangerQuotaDivisor) + reserve;
+        return _totalBytes + additionalBytes > strangerQuota && IsStranger(author) && _bytesByAuthor.Where(used => IsStranger(used.Key)).Sum(used => used.Value) + additionalBytes > strangerQuota
             ? new Refusal(
                 ErrorCodes.TooLarge,
                 $"Peer {self} reserves its remaining storage quota for peers that host replicas or have bought quota. "
@@ -83,6 +83,6 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
             )
             : null;
 
-        bool IsStranger(string peer) => peer != self && !paid.Contains(peer) && !isHolder(peer);
+        bool IsStranger(string peer) => peer != self && !paid.Contains(peer) && !isReplicaPeer(peer);
     }
 }

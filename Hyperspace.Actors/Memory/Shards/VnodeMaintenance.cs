@@ -13,10 +13,10 @@ namespace Hyperspace.Actors.Memory.Shards;
 internal sealed class VnodeMaintenance(PeerId self, Random random)
 {
     // A vnode that changed within the quiet period is synchronized on only one in this many announcements.
-    private const int ComparedWhileBusy = 64;
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(10);
+    private const int BusySyncSampleRate = 64;
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(10);
 
-    private readonly Dictionary<int, DateTimeOffset> _changed = [];
+    private readonly Dictionary<int, DateTimeOffset> _lastChanged = [];
 
     /// <summary>The record count and fingerprint of each hosted vnode. The same instance is returned until the content changes.</summary>
     public ImmutableDictionary<int, VnodeContent> Contents { get; private set; } = ImmutableDictionary<int, VnodeContent>.Empty;
@@ -27,7 +27,7 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
         Contents = content.Count == 0 ? Contents.Remove(vnode) : Contents.SetItem(vnode, content);
         if (hasChanged)
         {
-            _changed[vnode] = now;
+            _lastChanged[vnode] = now;
         }
     }
 
@@ -35,26 +35,26 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
     /// Returns the locally hosted vnodes whose content differs on another replica. A vnode that is receiving writes is returned only occasionally, because its
     /// announcements always differ and most of the missing notes are already in flight.
     /// </summary>
-    public IReadOnlyList<int> ToFetch(Holder other, PlacementRing ring, DateTimeOffset now) =>
+    public IReadOnlyList<int> GetVnodesToFetch(ReplicaPeer other, PlacementRing ring, DateTimeOffset now) =>
         [
             .. other
-                .Vnodes.Where(vnode => vnode.Value.Count > 0 && IsKept(vnode.Key, ring) && Contents.GetValueOrDefault(vnode.Key) != vnode.Value)
+                .Vnodes.Where(vnode => vnode.Value.Count > 0 && ShouldSync(vnode.Key, ring) && Contents.GetValueOrDefault(vnode.Key) != vnode.Value)
                 .Select(vnode => vnode.Key)
-                .Where(vnode => !_changed.TryGetValue(vnode, out var changed) || now - changed > Settling || random.Next(ComparedWhileBusy) == 0),
+                .Where(vnode => !_lastChanged.TryGetValue(vnode, out var changed) || now - changed > QuietPeriod || random.Next(BusySyncSampleRate) == 0),
         ];
 
     /// <summary>
     /// Returns the vnodes that can be dropped, because all their replicas have the same content and this peer has left their preference list. A peer that is
     /// still in the list retains the vnode, because it would have to fetch the vnode again whenever a replica goes offline.
     /// </summary>
-    public IReadOnlyList<(int Vnode, VnodeContent Content)> HandedOver(PlacementRing ring, HolderTable table) =>
+    public IReadOnlyList<(int Vnode, VnodeContent Content)> GetVnodesToDrop(PlacementRing ring, ReplicaTable table) =>
         [
             .. Contents
                 .Where(vnode =>
-                    ring.LineOf(vnode.Key) is var line
-                    && line.Count >= MemoryLimits.Copies
-                    && !line.Contains(self)
-                    && line.Take(MemoryLimits.Copies).All(peer => table.Holders.GetValueOrDefault(peer)?.Of(vnode.Key) == vnode.Value)
+                    ring.PreferenceList(vnode.Key) is var preferenceList
+                    && preferenceList.Count >= MemoryLimits.ReplicationFactor
+                    && !preferenceList.Contains(self)
+                    && preferenceList.Take(MemoryLimits.ReplicationFactor).All(peer => table.Replicas.GetValueOrDefault(peer)?.GetContent(vnode.Key) == vnode.Value)
                 )
                 .Select(vnode => (vnode.Key, vnode.Value)),
         ];
@@ -63,5 +63,5 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
     /// Returns whether a vnode should be synchronized. Temporarily hosted vnodes are included, because they would otherwise retain notes that have since been
     /// forgotten.
     /// </summary>
-    private bool IsKept(int vnode, PlacementRing ring) => ring.IsHolder(self, vnode) || Contents.ContainsKey(vnode);
+    private bool ShouldSync(int vnode, PlacementRing ring) => ring.IsReplica(self, vnode) || Contents.ContainsKey(vnode);
 }

@@ -13,23 +13,23 @@ internal sealed partial class MemoryActor
 {
     private static readonly Dictionary<string, ItemRecord> NoRecords = [];
 
-    private void ReceivesOfReaders()
+    private void RegisterQueryHandlers()
     {
         Receive<MemoryCommands.Recall>(OnRecall);
         Receive<RecallFailed>(OnRecallFailed);
         Receive<MemoryCommands.List>(list =>
         {
-            var notes = _notes.Newest(NoteFilter.Of(list.SessionId), _services.Time.GetUtcNow());
-            var after = list.Before is null ? notes : notes.SkipWhile(note => IdOf(note) != list.Before).Skip(1);
-            Sender.Tell(new MemoriesFound([.. after.Take(list.Limit).Select(note => ReadOwn(note.Id)).OfType<MemoryNote>()]));
+            var notes = _notes.GetNewest(NoteFilter.Create(list.SessionId), _services.Time.GetUtcNow());
+            var after = list.Before is null ? notes : notes.SkipWhile(note => GetNoteId(note) != list.Before).Skip(1);
+            Sender.Tell(new MemoriesFound([.. after.Take(list.Limit).Select(note => ReadLocal(note.Id)).OfType<MemoryNote>()]));
         });
         Receive<MemoryCommands.Get>(OnGet);
-        Receive<Recalled>(recalled => Answer(recalled.Question, recalled.Result));
-        Receive<Fetch>(OnFetch);
+        Receive<Recalled>(recalled => ReplyToRecall(recalled.RecallQuery, recalled.Result));
+        Receive<FetchCompleted>(OnFetchCompleted);
         Receive<MemoryCommands.GetStatus>(_ =>
         {
             var placement = _services.Current.Value;
-            var held = placement.Table.Holders.GetValueOrDefault(_services.Self)?.Vnodes.Values.ToList() ?? [];
+            var held = placement.Table.Replicas.GetValueOrDefault(_services.LocalPeerId)?.Vnodes.Values.ToList() ?? [];
             Sender.Tell(new MemoryStatus(_notes.Count, held.Sum(vnode => vnode.Count), held.Count, placement.Ring.Members.Count));
         });
     }
@@ -54,68 +54,68 @@ internal sealed partial class MemoryActor
             return;
         }
 
-        var question = new Question(
+        var query = new RecallQuery(
             recall.Query,
-            _services.Words.OfQuestion(recall.Query),
-            NoteFilter.Of(recall.SessionId, recall.Tags, recall.Since, recall.Until),
-            Math.Clamp(recall.Limit, 1, MemoryLimits.MaxFound),
-            recall.Scope == MemoryScopes.Network || _reader is { ReadsPrivate: true } ? _reader : null
+            _services.Tokenizer.GetQueryTerms(recall.Query),
+            NoteFilter.Create(recall.SessionId, recall.Tags, recall.Since, recall.Until),
+            Math.Clamp(recall.Limit, 1, MemoryLimits.MaxResults),
+            recall.Scope == MemoryScopes.Network || _reranker is { CanEmbedPrivateNotes: true } ? _reranker : null
         );
 
         // Request extra candidates, because some may prove invalid when they are read.
-        var limit = 2 * question.Candidates;
+        var limit = 2 * query.CandidateCount;
         if (recall.Scope != MemoryScopes.Network)
         {
-            var (ofPrivate, ofShared) = SearchOwn();
-            var answer = RecallAnswer.Merge([ofPrivate, ofShared], question.Terms.Count);
-            Answer(question, new NetworkRecall.Result(answer.Rank(limit), answer.Items, NoRecords));
+            var (privateResult, sharedResult) = SearchLocal();
+            var merged = RecallResult.Merge([privateResult, sharedResult], query.Terms.Count);
+            ReplyToRecall(query, new NetworkRecall.Result(merged.Rank(limit), merged.Items, NoRecords));
             return;
         }
 
         _network
-            .AskAsync(question.Terms, question.Filter, limit, SearchOwn, _stopping.Token)
-            .PipeTo(_self, Sender, success: result => new Recalled(question, result), failure: e => new RecallFailed(e));
+            .QueryAsync(query.Terms, query.Filter, limit, SearchLocal, _stopping.Token)
+            .PipeTo(_self, Sender, success: result => new Recalled(query, result), failure: e => new RecallFailed(e));
 
-        (RecallAnswer Private, RecallAnswer Shared) SearchOwn() => _notes.Search(question.Terms, question.Filter, _services.Time.GetUtcNow(), limit);
+        (RecallResult Private, RecallResult Shared) SearchLocal() => _notes.Search(query.Terms, query.Filter, _services.Time.GetUtcNow(), limit);
     }
 
-    private void Answer(Question question, NetworkRecall.Result result)
+    private void ReplyToRecall(RecallQuery query, NetworkRecall.Result result)
     {
-        var notes = Found(result, question.Candidates);
-        if (question.Reader is not { } reader)
+        var notes = LoadRankedNotes(result, query.CandidateCount);
+        if (query.Reranker is not { } reranker)
         {
             Sender.Tell(new MemoriesFound(notes));
             return;
         }
 
-        if (notes.Count < NoteReader.Candidates)
+        if (notes.Count < NoteReranker.CandidateCount)
         {
             // Fill up with the newest notes, which may match in meaning without sharing any keywords.
             var found = notes.Select(note => note.Id).ToHashSet(StringComparer.Ordinal);
             notes.AddRange(
                 _notes
-                    .Newest(question.Filter, _services.Time.GetUtcNow())
-                    .Take(NoteReader.Candidates)
-                    .Where(note => !found.Contains(IdOf(note)))
-                    .Take(NoteReader.Candidates - notes.Count)
-                    .Select(note => ReadOwn(note.Id))
+                    .GetNewest(query.Filter, _services.Time.GetUtcNow())
+                    .Take(NoteReranker.CandidateCount)
+                    .Where(note => !found.Contains(GetNoteId(note)))
+                    .Take(NoteReranker.CandidateCount - notes.Count)
+                    .Select(note => ReadLocal(note.Id))
                     .OfType<MemoryNote>()
-                    .Where(note => note.Shared || reader.ReadsPrivate)
+                    .Where(note => note.Shared || reranker.CanEmbedPrivateNotes)
                     .ToList()
             );
         }
 
-        reader
-            .OrderAsync(NoteSimilarity.WithoutNames(question.Query, _services.Words, question.Terms, result.Items), notes)
-            .PipeTo(Sender, _self, success: ordered => new MemoriesFound([.. ordered.Take(question.Limit)]));
+        reranker
+            .RerankAsync(NoteSimilarity.RemoveCommonNames(query.Query, _services.Tokenizer, query.Terms, result.Items), notes)
+            .PipeTo(Sender, _self, success: ordered => new MemoriesFound([.. ordered.Take(query.Limit)]));
     }
 
-    private List<MemoryNote> Found(NetworkRecall.Result result, int limit)
+    private List<MemoryNote> LoadRankedNotes(NetworkRecall.Result result, int limit)
     {
         var notes = new List<MemoryNote>();
         foreach (var (candidate, score) in result.Ranked)
         {
-            var note = ReadOwn(candidate.Id) ?? (result.Records.TryGetValue(candidate.Id, out var record) ? ReadShared(record, candidate.ReplacedBy) : null);
+            var note = ReadLocal(candidate.Id) ?? (result.Records.TryGetValue(candidate.Id, out var record) ? ReadShared(record, candidate.ReplacedBy) : null);
             if (note is not null && notes.Count < limit)
             {
                 notes.Add(note with { Score = Math.Round(score, 4) });
@@ -127,27 +127,27 @@ internal sealed partial class MemoryActor
 
     private void OnGet(MemoryCommands.Get get)
     {
-        if (NoteId.Read(get.Id) is not var (vnode, id))
+        if (NoteId.Parse(get.Id) is not var (vnode, id))
         {
             Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a note id returned by memory.store, memory.recall or memory.list."));
             return;
         }
 
-        if (ReadOwn(id) is { } own)
+        if (ReadLocal(id) is { } localNote)
         {
-            Sender.Tell(own);
+            Sender.Tell(localNote);
             return;
         }
 
-        FetchAsync(vnode, id).PipeTo(_self, Sender, success: record => new Fetch(record));
+        FetchAsync(vnode, id).PipeTo(_self, Sender, success: record => new FetchCompleted(record));
     }
 
     private async Task<ItemRecord?> FetchAsync(int vnode, string id)
     {
-        foreach (var peer in _replicator.Holders(vnode).Line)
+        foreach (var peer in _replicator.GetReplicationTargets(vnode).Line)
         {
             if (
-                await _calls.FindAsync(peer, vnode, id, _stopping.Token).ConfigureAwait(false) is { } bytes
+                await _replicaClient.FindAsync(peer, vnode, id, _stopping.Token).ConfigureAwait(false) is { } bytes
                 && MemoryRecord.Open(bytes, out _) is ItemRecord found
                 && found.Id == id
             )
@@ -159,7 +159,7 @@ internal sealed partial class MemoryActor
         return _services.Store.Find(vnode, [id]) is [var held] ? MemoryRecord.Read(held, out _) as ItemRecord : null;
     }
 
-    private void OnFetch(Fetch fetch) =>
+    private void OnFetchCompleted(FetchCompleted fetch) =>
         Sender.Tell(
             fetch.Record is { } record && ReadShared(record, null) is { } note
                 ? note
@@ -171,7 +171,7 @@ internal sealed partial class MemoryActor
         );
 
     /// <summary>Reads one of this peer's notes. Returns null if there is no note with the id.</summary>
-    private MemoryNote? ReadOwn(string id)
+    private MemoryNote? ReadLocal(string id)
     {
         if (_notes.Find(id) is not var (info, isShared, replacedBy) || _services.Store.Find(null, [id]) is not [var envelope])
         {
@@ -179,8 +179,8 @@ internal sealed partial class MemoryActor
         }
 
         var item = (ItemRecord)MemoryRecord.Read(envelope, out _)!;
-        var content = isShared ? item.Item.Open : _services.Private.Open(item.Scope, item.Item.Sealed.Span);
-        return content is null || item.IsExpired(_services.Time.GetUtcNow()) ? null : Note(item, content, isShared, replacedBy);
+        var content = isShared ? item.Item.Open : _services.Encryption.Decrypt(item.Scope, item.Item.Sealed.Span);
+        return content is null || item.IsExpired(_services.Time.GetUtcNow()) ? null : ToMemoryNote(item, content, isShared, replacedBy);
     }
 
     /// <summary>
@@ -189,12 +189,12 @@ internal sealed partial class MemoryActor
     /// </summary>
     private MemoryNote? ReadShared(ItemRecord item, string? replacedBy) =>
         item.Item.Open is { } content && !item.IsExpired(_services.Time.GetUtcNow()) && !_notes.HasForgotten(item)
-            ? Note(item, content, isShared: true, replacedBy)
+            ? ToMemoryNote(item, content, isShared: true, replacedBy)
             : null;
 
-    private static MemoryNote Note(ItemRecord item, MemoryContent content, bool isShared, string? replacedBy) =>
+    private static MemoryNote ToMemoryNote(ItemRecord item, MemoryContent content, bool isShared, string? replacedBy) =>
         new(
-            NoteId.Of(item.Scope.Vnode, item.Id),
+            NoteId.Format(item.Scope.Vnode, item.Id),
             content.Text,
             0,
             item.Scope.Author,
@@ -206,23 +206,23 @@ internal sealed partial class MemoryActor
             item.Item.ExpiresMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)item.Item.ExpiresMs)
         );
 
-    private static string IdOf(NoteInfo note) => NoteId.Of(note.Scope.Vnode, note.Id);
+    private static string GetNoteId(NoteInfo note) => NoteId.Format(note.Scope.Vnode, note.Id);
 
     /// <summary>A recall query in progress.</summary>
     /// <param name="Query">The original query text.</param>
     /// <param name="Terms">The query's terms.</param>
     /// <param name="Filter">The filter that notes must match.</param>
     /// <param name="Limit">The maximum number of notes to return.</param>
-    /// <param name="Reader">The semantic reranker, or null to rank by keywords only.</param>
-    private sealed record Question(string Query, IReadOnlyList<uint> Terms, NoteFilter Filter, int Limit, NoteReader? Reader)
+    /// <param name="Reranker">The semantic reranker, or null to rank by keywords only.</param>
+    private sealed record RecallQuery(string Query, IReadOnlyList<uint> Terms, NoteFilter Filter, int Limit, NoteReranker? Reranker)
     {
         /// <summary>The number of notes to retrieve by keyword. A reranker needs more candidates than it returns.</summary>
-        public int Candidates => Reader is null ? Limit : Math.Max(Limit, NoteReader.Candidates);
+        public int CandidateCount => Reranker is null ? Limit : Math.Max(Limit, NoteReranker.CandidateCount);
     }
 
-    private sealed record Recalled(Question Question, NetworkRecall.Result Result);
+    private sealed record Recalled(RecallQuery RecallQuery, NetworkRecall.Result Result);
 
-    private sealed record Fetch(ItemRecord? Record);
+    private sealed record FetchCompleted(ItemRecord? Record);
 
     private sealed record RecallFailed(Exception Cause);
 }

@@ -9,21 +9,21 @@ namespace Hyperspace.Actors.Memory.Placement;
 
 /// <summary>The RPC client for peers that host vnode replicas. Failures are returned as values, so that the caller can try another replica.</summary>
 /// <param name="rpc">The RPC service.</param>
-internal sealed class HolderCalls(IRpc rpc)
+internal sealed class ReplicaClient(IRpc rpc)
 {
     private const int MaxCallBytes = 1024 * 1024;
 
     // The maximum to download from one replica peer, far above any free quota.
-    private const long MaxOwnBytes = 1L << 30;
+    private const long MaxAuthoredBytes = 1L << 30;
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Stores records of one vnode on a peer. Returns null once they are on the peer's disk, or otherwise the refusal.</summary>
     public async Task<Refusal?> PutAsync(PeerId peer, IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken)
     {
-        foreach (var part in Parts(records))
+        foreach (var batch in SplitIntoBatches(records))
         {
-            var request = new MemoryPutRequest { Envelopes = { part.Select(record => UnsafeByteOperations.UnsafeWrap(record.Bytes)) } };
+            var request = new MemoryPutRequest { Envelopes = { batch.Select(record => UnsafeByteOperations.UnsafeWrap(record.Bytes)) } };
             var (reply, failure) = await CallAsync(peer, RpcMethods.MemoryPut, request, MemoryPutReply.Parser, cancellationToken).ConfigureAwait(false);
             if (reply is null || reply.Code.Length > 0)
             {
@@ -35,12 +35,12 @@ internal sealed class HolderCalls(IRpc rpc)
     }
 
     /// <summary>Returns the ids of the given records that a peer is missing, or null if the call fails.</summary>
-    public async Task<IReadOnlySet<string>?> MissingAsync(PeerId peer, int vnode, IReadOnlyList<string> ids, CancellationToken cancellationToken)
+    public async Task<IReadOnlySet<string>?> FindMissingAsync(PeerId peer, int vnode, IReadOnlyList<string> ids, CancellationToken cancellationToken)
     {
         var missing = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var part in ids.Chunk(MemoryLimits.MaxForgotten))
+        foreach (var batch in ids.Chunk(MemoryLimits.MaxIdsPerRecord))
         {
-            var request = new MemoryMissingRequest { Vnode = (uint)vnode, Ids = { part.Select(id => ByteString.CopyFrom(Convert.FromHexString(id))) } };
+            var request = new MemoryMissingRequest { Vnode = (uint)vnode, Ids = { batch.Select(id => ByteString.CopyFrom(Convert.FromHexString(id))) } };
             var (reply, _) = await CallAsync(peer, RpcMethods.MemoryMissing, request, MemoryMissingReply.Parser, cancellationToken).ConfigureAwait(false);
             if (reply is null)
             {
@@ -70,11 +70,11 @@ internal sealed class HolderCalls(IRpc rpc)
     }
 
     /// <summary>Fetches all records authored by this peer that another peer stores. If a call fails, returns the records received so far.</summary>
-    public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> OwnAsync(PeerId peer, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> GetAuthoredRecordsAsync(PeerId peer, CancellationToken cancellationToken)
     {
         var (records, request, bytes) = (new List<ReadOnlyMemory<byte>>(), new MemoryOwnRequest(), 0L);
         while (
-            bytes < MaxOwnBytes
+            bytes < MaxAuthoredBytes
             && (await CallAsync(peer, RpcMethods.MemoryOwn, request, MemoryOwnReply.Parser, cancellationToken).ConfigureAwait(false)).Reply
                 is { Envelopes.Count: > 0 } reply
             && (reply.Vnode, reply.Id.Span.SequenceCompareTo(request.After.Span) > 0) is var (vnode, isLater)
@@ -90,11 +90,11 @@ internal sealed class HolderCalls(IRpc rpc)
     }
 
     /// <summary>Fetches a peer's announcement of the vnodes that it hosts. Returns null if the call fails.</summary>
-    public async Task<ReadOnlyMemory<byte>?> AnnouncementAsync(PeerId peer, CancellationToken cancellationToken)
+    public async Task<ReadOnlyMemory<byte>?> GetAnnouncementAsync(PeerId peer, CancellationToken cancellationToken)
     {
         try
         {
-            return await rpc.CallUnaryAsync(peer, RpcMethods.MemoryHolder, ReadOnlyMemory<byte>.Empty, Deadline, cancellationToken).ConfigureAwait(false);
+            return await rpc.CallUnaryAsync(peer, RpcMethods.MemoryHolder, ReadOnlyMemory<byte>.Empty, CallTimeout, cancellationToken).ConfigureAwait(false);
         }
         catch (RpcException)
         {
@@ -103,24 +103,24 @@ internal sealed class HolderCalls(IRpc rpc)
     }
 
     /// <summary>Splits records into batches that each fit in one call.</summary>
-    private static IEnumerable<List<SignedEnvelope>> Parts(IReadOnlyList<SignedEnvelope> records)
+    private static IEnumerable<List<SignedEnvelope>> SplitIntoBatches(IReadOnlyList<SignedEnvelope> records)
     {
-        var (part, bytes) = (new List<SignedEnvelope>(), 0);
+        var (batch, bytes) = (new List<SignedEnvelope>(), 0);
         foreach (var record in records)
         {
-            if (part.Count == MemoryLimits.MaxPut || (part.Count > 0 && bytes + record.Bytes.Length > MaxCallBytes))
+            if (batch.Count == MemoryLimits.MaxRecordsPerPut || (batch.Count > 0 && bytes + record.Bytes.Length > MaxCallBytes))
             {
-                yield return part;
-                (part, bytes) = ([], 0);
+                yield return batch;
+                (batch, bytes) = ([], 0);
             }
 
-            part.Add(record);
+            batch.Add(record);
             bytes += record.Bytes.Length;
         }
 
-        if (part.Count > 0)
+        if (batch.Count > 0)
         {
-            yield return part;
+            yield return batch;
         }
     }
 
@@ -135,7 +135,7 @@ internal sealed class HolderCalls(IRpc rpc)
     {
         try
         {
-            var reply = await rpc.CallUnaryAsync(peer, method, request.ToByteArray(), Deadline, cancellationToken).ConfigureAwait(false);
+            var reply = await rpc.CallUnaryAsync(peer, method, request.ToByteArray(), CallTimeout, cancellationToken).ConfigureAwait(false);
             return (parser.ParseFrom(reply.Span), null);
         }
         catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)

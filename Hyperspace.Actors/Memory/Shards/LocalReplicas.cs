@@ -10,12 +10,12 @@ namespace Hyperspace.Actors.Memory.Shards;
 /// </summary>
 /// <param name="store">The store that holds the records' bytes.</param>
 /// <param name="time">The time source.</param>
-internal sealed class HeldVnodes(INoteStore store, TimeProvider time)
+internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
 {
     // The limit for the records in one reply. An RPC message between peers is limited to 4 MiB.
     private const int MaxReplyBytes = 1024 * 1024;
 
-    private readonly MemorySet?[] _records = new MemorySet?[MemoryLimits.Vnodes];
+    private readonly MemorySet?[] _records = new MemorySet?[MemoryLimits.VnodeCount];
 
     /// <summary>The full-text index of all hosted vnodes.</summary>
     public MemoryIndex Index { get; } = new();
@@ -36,13 +36,13 @@ internal sealed class HeldVnodes(INoteStore store, TimeProvider time)
                 .Uncounted.Select(vnode => (int)vnode)
                 .Where((vnode, i) => i >= request.Searched.Count || Volatile.Read(ref _records[vnode])?.Fingerprint != request.Searched[i])
         );
-        var answer = Index.Search(request.Terms, vnodes, note => note.Fits(filter, nowMs), (int)request.Limit, cancellationToken);
-        var reply = new MemoryRecallReply { Items = RecallWire.Write(answer.Items), Scopes = RecallWire.Write(answer.Scopes) };
-        var enclosed = request.Enclosed == 0 ? answer.Candidates.Count : (int)Math.Min(request.Enclosed, (uint)answer.Candidates.Count);
-        var envelopes = store.Find(answer.Candidates.Take(enclosed).Select(candidate => (candidate.Note!.Scope.Vnode, candidate.Id)), MaxReplyBytes);
-        foreach (var candidate in answer.Candidates.Where((candidate, i) => i >= enclosed || envelopes.ContainsKey(candidate.Id)))
+        var result = Index.Search(request.Terms, vnodes, note => note.Matches(filter, nowMs), (int)request.Limit, cancellationToken);
+        var reply = new MemoryRecallReply { Items = RecallWire.Write(result.Items), Scopes = RecallWire.Write(result.Scopes) };
+        var enclosed = request.Enclosed == 0 ? result.Candidates.Count : (int)Math.Min(request.Enclosed, (uint)result.Candidates.Count);
+        var envelopes = store.Find(result.Candidates.Take(enclosed).Select(candidate => (candidate.Note!.Scope.Vnode, candidate.Id)), MaxReplyBytes);
+        foreach (var candidate in result.Candidates.Where((candidate, i) => i >= enclosed || envelopes.ContainsKey(candidate.Id)))
         {
-            var replacedBy = Volatile.Read(ref _records[candidate.Note!.Scope.Vnode])?.ReplacedBy(candidate.Note);
+            var replacedBy = Volatile.Read(ref _records[candidate.Note!.Scope.Vnode])?.GetReplacementId(candidate.Note);
             reply.Candidates.Add(RecallWire.Write(candidate with { ReplacedBy = replacedBy }, envelopes.GetValueOrDefault(candidate.Id)));
         }
 

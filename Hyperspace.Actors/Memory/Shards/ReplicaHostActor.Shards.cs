@@ -8,9 +8,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>Enforces the storage quota and routes records to their shards.</summary>
-internal sealed partial class MemoryHolderActor
+internal sealed partial class ReplicaHostActor
 {
-    private void ReceivesOfShards()
+    private void RegisterShardHandlers()
     {
         Receive<ShardMessages.Put>(OnPut);
         Receive<MemoryCommands.GrantQuota>(command =>
@@ -54,9 +54,9 @@ internal sealed partial class MemoryHolderActor
         Receive<ShardMessages.Changed>(changed =>
         {
             _maintenance.Set(changed.Vnode, changed.Content, hasChanged: changed.Bytes.Count > 0, _services.Time.GetUtcNow());
-            foreach (var (author, more) in changed.Bytes)
+            foreach (var (author, delta) in changed.Bytes)
             {
-                _quota.Add(author, more);
+                _quota.Add(author, delta);
             }
 
             if (!Timers.IsTimerActive(nameof(PublishDue)))
@@ -68,22 +68,22 @@ internal sealed partial class MemoryHolderActor
 
     private void OnPut(ShardMessages.Put put)
     {
-        if (!_services.IsHolder || !_ring.LineOf(put.Vnode).Contains(_services.Self))
+        if (!_services.HostsReplicas || !_ring.PreferenceList(put.Vnode).Contains(_services.LocalPeerId))
         {
             Sender.Tell(new Refusal(ErrorCodes.NotFound, "This peer does not host the vnode. Send the records to a peer in the vnode's preference list."));
             return;
         }
 
-        if (_quota.Refuse(put.Records, _ring.Contains, _services.Time.GetUtcNow()) is { } refusal)
+        if (_quota.CheckQuota(put.Records, _ring.Contains, _services.Time.GetUtcNow()) is { } refusal)
         {
             Sender.Tell(refusal);
             return;
         }
 
-        ShardOf(put.Vnode).Forward(put);
+        GetOrCreateShard(put.Vnode).Forward(put);
     }
 
-    private IActorRef ShardOf(int vnode)
+    private IActorRef GetOrCreateShard(int vnode)
     {
         if (!_shards.TryGetValue(vnode, out var shard))
         {

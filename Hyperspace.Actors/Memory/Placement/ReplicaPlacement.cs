@@ -3,26 +3,26 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Placement;
 
 /// <summary>An immutable snapshot of replica placement.</summary>
-/// <param name="Self">The id of this peer.</param>
+/// <param name="LocalPeerId">The id of this peer.</param>
 /// <param name="Ring">The ring that assigns vnodes to peers.</param>
 /// <param name="Table">The latest announcement of each replica peer.</param>
-internal sealed record Placement(PeerId Self, PlacementRing Ring, HolderTable Table)
+internal sealed record ReplicaPlacement(PeerId LocalPeerId, PlacementRing Ring, ReplicaTable Table)
 {
-    private IReadOnlyList<HolderQuery>? _first;
+    private IReadOnlyList<ReplicaQuery>? _initialQueries;
 
     /// <summary>
     /// Returns the first-round queries of every <see cref="RecallPlan"/>. The queries cover all vnodes, so they are computed once and cached.
     /// </summary>
-    public IReadOnlyList<HolderQuery> FirstQuestions(Func<IReadOnlyList<HolderQuery>> make) => _first ??= make();
+    public IReadOnlyList<ReplicaQuery> GetInitialQueries(Func<IReadOnlyList<ReplicaQuery>> create) => _initialQueries ??= create();
 }
 
 /// <summary>Holds the current replica placement. This type is thread-safe.</summary>
 internal sealed class CurrentPlacement(PeerId self)
 {
-    private volatile Placement _placement = new(self, PlacementRing.Empty, HolderTable.Empty);
+    private volatile ReplicaPlacement _placement = new(self, PlacementRing.Empty, ReplicaTable.Empty);
 
     /// <summary>The current replica placement snapshot.</summary>
-    public Placement Value
+    public ReplicaPlacement Value
     {
         get => _placement;
         set => _placement = value;

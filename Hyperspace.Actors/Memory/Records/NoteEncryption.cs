@@ -12,27 +12,27 @@ namespace Hyperspace.Actors.Memory.Records;
 /// Encrypts private notes with XChaCha20-Poly1305 under a dedicated key (<c>memory.key</c>), bound to the author and scope. Other peers can see only an
 /// encrypted note's author, its size in 256-byte steps, and the time at which it was written.
 /// </summary>
-internal sealed class PrivateNotes : IDisposable
+internal sealed class NoteEncryption : IDisposable
 {
     /// <summary>The name of the key file in the data directory.</summary>
     public const string FileName = "memory.key";
 
     private const int KeyBytes = 32;
-    private const int Padding = 256;
+    private const int PaddingBlockBytes = 256;
     private static readonly AeadAlgorithm Aead = AeadAlgorithm.XChaCha20Poly1305;
     private readonly string? _path;
     private volatile Secret _secret;
 
     /// <param name="secret">The 32-byte key.</param>
     /// <param name="path">The path of the key file, or null if the key is not persisted.</param>
-    public PrivateNotes(ReadOnlySpan<byte> secret, string? path = null) => (_secret, _path) = (new Secret(secret), path);
+    public NoteEncryption(ReadOnlySpan<byte> secret, string? path = null) => (_secret, _path) = (new Secret(secret), path);
 
     /// <summary>The key, as 64 hex digits.</summary>
-    public string Exported => Convert.ToHexStringLower(_secret.Bytes);
+    public string ExportedKey => Convert.ToHexStringLower(_secret.Bytes);
 
     /// <summary>Loads the key from a data directory, or creates a new key if the file does not exist.</summary>
     /// <exception cref="InvalidDataException">The file does not contain a valid key.</exception>
-    public static PrivateNotes LoadOrCreate(string directory)
+    public static NoteEncryption LoadOrCreate(string directory)
     {
         var path = Path.Combine(directory, FileName);
         if (!File.Exists(path))
@@ -41,8 +41,8 @@ internal sealed class PrivateNotes : IDisposable
             Write(path, RandomNumberGenerator.GetBytes(KeyBytes));
         }
 
-        return Parse(File.ReadAllText(path).Trim()) is { } secret
-            ? new PrivateNotes(secret, path)
+        return ParseKey(File.ReadAllText(path).Trim()) is { } secret
+            ? new NoteEncryption(secret, path)
             : throw new InvalidDataException(
                 $"Invalid memory key in {path}: expected 64 hex digits. "
                     + $"Restore the file from a backup, because private notes cannot be decrypted without it."
@@ -50,11 +50,11 @@ internal sealed class PrivateNotes : IDisposable
     }
 
     /// <summary>Parses an exported key. Returns null if the key is invalid.</summary>
-    public static byte[]? Parse(string exported) =>
+    public static byte[]? ParseKey(string exported) =>
         exported.Length == 2 * KeyBytes && exported.All(char.IsAsciiHexDigit) ? Convert.FromHexString(exported) : null;
 
     /// <summary>Replaces the key and persists the new key.</summary>
-    public void Replace(byte[] secret)
+    public void ReplaceKey(byte[] secret)
     {
         if (_path is not null)
         {
@@ -65,36 +65,36 @@ internal sealed class PrivateNotes : IDisposable
     }
 
     /// <summary>Returns the scope of a session's private notes. The scope cannot be linked to the session without the key.</summary>
-    public MemoryScope ScopeOf(string author, SessionId session) =>
-        new(author, Convert.ToHexStringLower(HMACSHA256.HashData(_secret.Bytes, Encoding.UTF8.GetBytes("scope\n" + session.Value)), 0, MemoryScope.Bytes));
+    public MemoryScope GetScope(string author, SessionId session) =>
+        new(author, Convert.ToHexStringLower(HMACSHA256.HashData(_secret.Bytes, Encoding.UTF8.GetBytes("scope\n" + session.Value)), 0, MemoryScope.KeyBytes));
 
     /// <summary>Pads and encrypts a note's content.</summary>
-    public byte[] Seal(MemoryScope scope, MemoryContent content)
+    public byte[] Encrypt(MemoryScope scope, MemoryContent content)
     {
         var size = content.CalculateSize();
-        var missing = (Padding - ((size + 4) % Padding)) % Padding;
+        var paddingBytes = (PaddingBlockBytes - ((size + 4) % PaddingBlockBytes)) % PaddingBlockBytes;
         var padded = content.Clone();
-        padded.Padding = ByteString.CopyFrom(new byte[missing]);
+        padded.Padding = ByteString.CopyFrom(new byte[paddingBytes]);
         var nonce = RandomNumberGenerator.GetBytes(Aead.NonceSize);
-        return [.. nonce, .. Aead.Encrypt(_secret.Key, nonce, AssociatedDataOf(scope), padded.ToByteArray())];
+        return [.. nonce, .. Aead.Encrypt(_secret.Key, nonce, GetAssociatedData(scope), padded.ToByteArray())];
     }
 
     /// <summary>Decrypts a note's content. Returns null if the note was encrypted with another key or for another scope.</summary>
-    public MemoryContent? Open(MemoryScope scope, ReadOnlySpan<byte> sealedContent)
+    public MemoryContent? Decrypt(MemoryScope scope, ReadOnlySpan<byte> sealedContent)
     {
         if (sealedContent.Length <= Aead.NonceSize + Aead.TagSize)
         {
             return null;
         }
 
-        var plain = Aead.Decrypt(_secret.Key, sealedContent[..Aead.NonceSize], AssociatedDataOf(scope), sealedContent[Aead.NonceSize..]);
+        var plain = Aead.Decrypt(_secret.Key, sealedContent[..Aead.NonceSize], GetAssociatedData(scope), sealedContent[Aead.NonceSize..]);
         return plain is null ? null : MemoryContent.Parser.ParseFrom(plain);
     }
 
     /// <inheritdoc/>
     public void Dispose() => _secret.Key.Dispose();
 
-    private static byte[] AssociatedDataOf(MemoryScope scope) => Encoding.UTF8.GetBytes($"{scope.Author}\n{scope.Key}");
+    private static byte[] GetAssociatedData(MemoryScope scope) => Encoding.UTF8.GetBytes($"{scope.Author}\n{scope.Key}");
 
     private static void Write(string path, byte[] secret) => PrivateFiles.Write(path, Encoding.ASCII.GetBytes(Convert.ToHexStringLower(secret)));
 

@@ -5,14 +5,14 @@ namespace Hyperspace.Actors.Memory.Search;
 /// <summary>The term statistics of a note, as used by the search index.</summary>
 /// <param name="Terms">The hash of each distinct word stem and its frequency.</param>
 /// <param name="Length">The number of words.</param>
-/// <param name="Asks">Whether the text ends with a question mark.</param>
-internal sealed record WordCounts(IReadOnlyDictionary<uint, int> Terms, int Length, bool Asks);
+/// <param name="IsQuestion">Whether the text ends with a question mark.</param>
+internal sealed record WordCounts(IReadOnlyDictionary<uint, int> Terms, int Length, bool IsQuestion);
 
 /// <summary>Splits texts into search terms. Tokenization is identical on every peer, so a query's terms match the notes that other peers store.</summary>
 /// <param name="stemmer">The stemmer that reduces words to their stems.</param>
-internal sealed class NoteWords(Stemmer stemmer)
+internal sealed class NoteTokenizer(Stemmer stemmer)
 {
-    private const int MaxWord = 32;
+    private const int MaxWordLength = 32;
 
     // Scripts from this code point on are written without spaces, so each pair of characters is a word.
     private const char FirstUnspaced = '\u2E80';
@@ -34,7 +34,7 @@ internal sealed class NoteWords(Stemmer stemmer)
     public static bool IsQuestion(string text) => text.AsSpan().TrimEnd() is [.., '?' or '？' or '؟'];
 
     /// <summary>Counts the terms of a note.</summary>
-    public WordCounts Count(string text)
+    public WordCounts CountWords(string text)
     {
         var (terms, length) = (new Dictionary<uint, int>(), 0);
         foreach (var word in Split(text))
@@ -48,7 +48,7 @@ internal sealed class NoteWords(Stemmer stemmer)
     }
 
     /// <summary>Returns the distinct terms of a query, in order of first occurrence.</summary>
-    public IReadOnlyList<uint> OfQuestion(string text) => [.. Split(text).Select(stemmer.Hash).Distinct().Take(MemoryLimits.MaxTerms)];
+    public IReadOnlyList<uint> GetQueryTerms(string text) => [.. Split(text).Select(stemmer.Hash).Distinct().Take(MemoryLimits.MaxTerms)];
 
     private static IEnumerable<string> Split(string text)
     {
@@ -76,7 +76,7 @@ internal sealed class NoteWords(Stemmer stemmer)
                 continue;
             }
 
-            var word = text[start..Math.Min(i, start + MaxWord)].ToLowerInvariant();
+            var word = text[start..Math.Min(i, start + MaxWordLength)].ToLowerInvariant();
             if (!Stopwords.Contains(word))
             {
                 yield return word;

@@ -2,16 +2,16 @@ namespace Hyperspace.Actors.Memory;
 
 /// <summary>An attempt to send a vnode's replicas the local records that they are missing.</summary>
 /// <param name="Vnode">The vnode to repair.</param>
-/// <param name="Holders">The vnode's replica peers when the attempt began.</param>
+/// <param name="Replicas">The vnode's replica peers when the attempt began.</param>
 /// <param name="Failures">The vnode's failure count when the attempt began.</param>
-internal sealed record CopyAttempt(int Vnode, string Holders, int Failures);
+internal sealed record RepairAttempt(int Vnode, string Replicas, int Failures);
 
 /// <summary>
 /// Tracks which vnodes have this peer's records fully replicated and which need repair. A vnode needs repair after a failure or when its replica peers change.
 /// Repairs run one at a time, and a replica that is down or full delays only its own vnodes. This type is not thread-safe and does no I/O.
 /// </summary>
-/// <param name="retry">The delay before a vnode is retried after a failure.</param>
-internal sealed class CopyProgress(TimeSpan retry)
+/// <param name="retryDelay">The delay before a vnode is retried after a failure.</param>
+internal sealed class ReplicaRepairTracker(TimeSpan retryDelay)
 {
     // The replica peers of each vnode at the time when all of them had all local records.
     private readonly Dictionary<int, string> _complete = [];
@@ -20,27 +20,27 @@ internal sealed class CopyProgress(TimeSpan retry)
 
     /// <summary>Records the result of replicating new records to a vnode's replicas.</summary>
     /// <param name="vnode">The vnode of the records.</param>
-    /// <param name="holders">The vnode's current replica peers.</param>
+    /// <param name="replicas">The vnode's current replica peers.</param>
     /// <param name="isComplete">Whether every replica stored the new records.</param>
-    /// <param name="areAll">Whether the new records are this peer's only records on the vnode.</param>
-    public void Stored(int vnode, string holders, bool isComplete, bool areAll)
+    /// <param name="areOnlyRecords">Whether the new records are this peer's only records on the vnode.</param>
+    public void RecordReplication(int vnode, string replicas, bool isComplete, bool areOnlyRecords)
     {
         if (!isComplete)
         {
             _complete.Remove(vnode);
             _incomplete[vnode] = (_incomplete.GetValueOrDefault(vnode).Failures + 1, default);
         }
-        else if (areAll)
+        else if (areOnlyRecords)
         {
-            _complete[vnode] = holders;
+            _complete[vnode] = replicas;
         }
     }
 
     /// <summary>Begins the next repair. Returns null if a repair is already running or no repair is due.</summary>
     /// <param name="vnodes">The vnodes that contain this peer's records.</param>
-    /// <param name="holdersOf">Returns the current replica peers of a vnode.</param>
+    /// <param name="getReplicas">Returns the current replica peers of a vnode.</param>
     /// <param name="now">The current time.</param>
-    public CopyAttempt? Begin(IEnumerable<int> vnodes, Func<int, string> holdersOf, DateTimeOffset now)
+    public RepairAttempt? Begin(IEnumerable<int> vnodes, Func<int, string> getReplicas, DateTimeOffset now)
     {
         if (_isRunning)
         {
@@ -50,10 +50,10 @@ internal sealed class CopyProgress(TimeSpan retry)
         foreach (var vnode in vnodes)
         {
             var (failures, due) = _incomplete.GetValueOrDefault(vnode);
-            if (due <= now && holdersOf(vnode) is var holders && _complete.GetValueOrDefault(vnode) != holders)
+            if (due <= now && getReplicas(vnode) is var replicas && _complete.GetValueOrDefault(vnode) != replicas)
             {
                 _isRunning = true;
-                return new CopyAttempt(vnode, holders, failures);
+                return new RepairAttempt(vnode, replicas, failures);
             }
         }
 
@@ -61,18 +61,18 @@ internal sealed class CopyProgress(TimeSpan retry)
     }
 
     /// <summary>Records the result of a repair attempt.</summary>
-    public void End(CopyAttempt attempt, bool isComplete, DateTimeOffset now)
+    public void End(RepairAttempt attempt, bool isComplete, DateTimeOffset now)
     {
         _isRunning = false;
         var failures = _incomplete.GetValueOrDefault(attempt.Vnode).Failures;
         if (!isComplete)
         {
-            _incomplete[attempt.Vnode] = (failures + 1, now + retry);
+            _incomplete[attempt.Vnode] = (failures + 1, now + retryDelay);
         }
         else if (failures == attempt.Failures)
         {
             // No other replication to this vnode failed during the attempt.
-            _complete[attempt.Vnode] = attempt.Holders;
+            _complete[attempt.Vnode] = attempt.Replicas;
             _incomplete.Remove(attempt.Vnode);
         }
     }

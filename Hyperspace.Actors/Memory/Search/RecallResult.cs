@@ -6,26 +6,26 @@ namespace Hyperspace.Actors.Memory.Search;
 /// <summary>The corpus statistics that BM25 needs to score a term identically, regardless of which peer stores the documents.</summary>
 /// <param name="Count">The number of documents.</param>
 /// <param name="Length">The total number of words in all documents.</param>
-/// <param name="WithTerm">For each query term, the number of documents that contain it.</param>
-internal sealed record DocumentCounts(long Count, long Length, long[] WithTerm)
+/// <param name="DocumentFrequencies">For each query term, the number of documents that contain it.</param>
+internal sealed record DocumentCounts(long Count, long Length, long[] DocumentFrequencies)
 {
     /// <summary>Returns the counts of an empty corpus.</summary>
     public static DocumentCounts None(int terms) => new(0, 0, new long[terms]);
 
     /// <summary>Adds up the counts of several corpora.</summary>
-    public static DocumentCounts Sum(IEnumerable<DocumentCounts> some, int terms)
+    public static DocumentCounts Sum(IEnumerable<DocumentCounts> allCounts, int terms)
     {
-        var (count, length, withTerm) = (0L, 0L, new long[terms]);
-        foreach (var counts in some)
+        var (count, length, documentFrequencies) = (0L, 0L, new long[terms]);
+        foreach (var counts in allCounts)
         {
             (count, length) = (count + counts.Count, length + counts.Length);
             for (var i = 0; i < terms; i++)
             {
-                withTerm[i] += counts.WithTerm[i];
+                documentFrequencies[i] += counts.DocumentFrequencies[i];
             }
         }
 
-        return new DocumentCounts(count, length, withTerm);
+        return new DocumentCounts(count, length, documentFrequencies);
     }
 
     /// <summary>The document length normalization for this corpus.</summary>
@@ -33,7 +33,7 @@ internal sealed record DocumentCounts(long Count, long Length, long[] WithTerm)
 
     /// <summary>Returns a term's inverse document frequency, which is higher for rarer terms.</summary>
     /// <param name="term">The index of the term in the query.</param>
-    public double RarityOf(int term) => Math.Max(0, Math.Log(1 + ((Count - WithTerm[term] + 0.5) / (WithTerm[term] + 0.5))));
+    public double GetIdf(int term) => Math.Max(0, Math.Log(1 + ((Count - DocumentFrequencies[term] + 0.5) / (DocumentFrequencies[term] + 0.5))));
 
     /// <summary>Returns the BM25 score of one document.</summary>
     /// <param name="frequencies">The frequency of each query term in the document.</param>
@@ -41,9 +41,9 @@ internal sealed record DocumentCounts(long Count, long Length, long[] WithTerm)
     public double Score(ReadOnlySpan<float> frequencies, int length)
     {
         var (score, norm) = (0.0, Norm);
-        for (var i = 0; i < frequencies.Length && i < WithTerm.Length; i++)
+        for (var i = 0; i < frequencies.Length && i < DocumentFrequencies.Length; i++)
         {
-            score += frequencies[i] > 0 ? RarityOf(i) * norm.Saturate(frequencies[i], length) : 0;
+            score += frequencies[i] > 0 ? GetIdf(i) * norm.Saturate(frequencies[i], length) : 0;
         }
 
         return score;
@@ -55,12 +55,12 @@ internal sealed record DocumentCounts(long Count, long Length, long[] WithTerm)
 internal readonly record struct LengthNorm(double DocumentsPerWord)
 {
     private const double Saturation = 1.2;
-    private const double LengthShare = 0.75;
+    private const double LengthNormalization = 0.75;
 
     /// <summary>Returns the BM25 weight of a term frequency, which grows with diminishing returns.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public double Saturate(float frequency, int length) =>
-        frequency * (Saturation + 1) / (frequency + (Saturation * (1 - LengthShare)) + (length * (Saturation * LengthShare * DocumentsPerWord)));
+        frequency * (Saturation + 1) / (frequency + (Saturation * (1 - LengthNormalization)) + (length * (Saturation * LengthNormalization * DocumentsPerWord)));
 }
 
 /// <summary>A note that matches a query, with the data needed to score it.</summary>
@@ -69,8 +69,8 @@ internal readonly record struct LengthNorm(double DocumentsPerWord)
 /// <param name="Length">The number of words in the note and its adjacent notes.</param>
 /// <param name="ScopeFrequencies">The frequency of each query term in the note's scope.</param>
 /// <param name="ScopeLength">The number of words in the scope.</param>
-/// <param name="Asks">Whether the note is itself a question.</param>
-internal sealed record Candidate(string Id, float[] Frequencies, int Length, float[] ScopeFrequencies, int ScopeLength, bool Asks)
+/// <param name="IsQuestion">Whether the note is itself a question.</param>
+internal sealed record Candidate(string Id, float[] Frequencies, int Length, float[] ScopeFrequencies, int ScopeLength, bool IsQuestion)
 {
     /// <summary>The id of the note that replaces this note, or null if it was not replaced.</summary>
     public string? ReplacedBy { get; init; }
@@ -83,32 +83,32 @@ internal sealed record Candidate(string Id, float[] Frequencies, int Length, flo
 /// <param name="Items">The counts over the index's notes, where a note's length includes its adjacent notes.</param>
 /// <param name="Scopes">The counts over the index's scopes.</param>
 /// <param name="Candidates">The top candidates according to the index's own counts.</param>
-internal sealed record RecallAnswer(DocumentCounts Items, DocumentCounts Scopes, IReadOnlyList<Candidate> Candidates)
+internal sealed record RecallResult(DocumentCounts Items, DocumentCounts Scopes, IReadOnlyList<Candidate> Candidates)
 {
     /// <summary>The score multiplier for a note that is a question. The multiplier is below 1 because a search looks for answers.</summary>
     public const double QuestionWeight = 0.8;
 
     // The weight of the scope's score, which is added to each note in the scope.
-    private const double ScopeShare = 0.4;
+    private const double ScopeWeight = 0.4;
 
     /// <summary>Combines a note's own score with its scope's score. Both inputs are relative to the best score of their kind.</summary>
-    public static double ScoreOf(double item, double scope, bool asks) => (item + (ScopeShare * scope)) * (asks ? QuestionWeight : 1);
+    public static double CombineScores(double item, double scope, bool isQuestion) => (item + (ScopeWeight * scope)) * (isQuestion ? QuestionWeight : 1);
 
     /// <summary>Returns the minimum own score that a note needs to reach a combined score, assuming the best scope score.</summary>
-    public static double LeastItem(double score) => score - ScopeShare;
+    public static double GetMinItemScore(double score) => score - ScopeWeight;
 
     /// <summary>Returns an empty result.</summary>
-    public static RecallAnswer None(int terms) => new(DocumentCounts.None(terms), DocumentCounts.None(terms), []);
+    public static RecallResult None(int terms) => new(DocumentCounts.None(terms), DocumentCounts.None(terms), []);
 
     /// <summary>Returns the result with only its candidates, for use when the same documents are counted elsewhere.</summary>
-    public RecallAnswer WithoutCounts(int terms) => None(terms) with { Candidates = Candidates };
+    public RecallResult WithoutCounts(int terms) => None(terms) with { Candidates = Candidates };
 
     /// <summary>Merges the results of several indexes as if they came from one combined index.</summary>
-    public static RecallAnswer Merge(IReadOnlyCollection<RecallAnswer> answers, int terms) =>
+    public static RecallResult Merge(IReadOnlyCollection<RecallResult> results, int terms) =>
         new(
-            DocumentCounts.Sum(answers.Select(answer => answer.Items), terms),
-            DocumentCounts.Sum(answers.Select(answer => answer.Scopes), terms),
-            [.. answers.SelectMany(answer => answer.Candidates).DistinctBy(candidate => candidate.Id)]
+            DocumentCounts.Sum(results.Select(result => result.Items), terms),
+            DocumentCounts.Sum(results.Select(result => result.Scopes), terms),
+            [.. results.SelectMany(result => result.Candidates).DistinctBy(candidate => candidate.Id)]
         );
 
     /// <summary>
@@ -128,14 +128,14 @@ internal sealed record RecallAnswer(DocumentCounts Items, DocumentCounts Scopes,
             .ToList();
         var (bestItem, bestScope) = (Best(scored.Select(s => s.Item)), Best(scored.Select(s => s.Scope)));
         var ranked = scored
-            .Select(s => (s.Candidate, Score: ScoreOf(s.Item / bestItem, s.Scope / bestScope, s.Candidate.Asks)))
+            .Select(s => (s.Candidate, Score: CombineScores(s.Item / bestItem, s.Scope / bestScope, s.Candidate.IsQuestion)))
             .OrderByDescending(s => s.Score)
             .ThenBy(s => s.Candidate.Id, StringComparer.Ordinal)
             .Take(limit)
             .ToList();
-        return [.. ranked.Select(s => (s.Candidate, ShareOf(ranked[0].Candidate) * s.Score / ranked[0].Score))];
+        return [.. ranked.Select(s => (s.Candidate, GetTermCoverage(ranked[0].Candidate) * s.Score / ranked[0].Score))];
 
-        static double ShareOf(Candidate candidate) => candidate.Frequencies.Average(frequency => Math.Min(1.0, frequency));
+        static double GetTermCoverage(Candidate candidate) => candidate.Frequencies.Average(frequency => Math.Min(1.0, frequency));
 
         static double Best(IEnumerable<double> scores) => Math.Max(double.Epsilon, scores.DefaultIfEmpty().Max());
     }

@@ -4,50 +4,50 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Placement;
 
 /// <summary>Determines which of the peers that offer to host vnodes are members of the ring. This type is immutable.</summary>
-/// <param name="AsksProof">Whether only proven peers host vnodes, which is the case when there are enough of them.</param>
+/// <param name="RequiresUptime">Whether only proven peers host vnodes, which is the case when there are enough of them.</param>
 /// <param name="Proven">The peers that have high uptime and an acceptable reputation.</param>
 /// <param name="Excluded">The peers that are excluded for low reputation.</param>
-internal sealed record Membership(bool AsksProof, ImmutableHashSet<PeerId> Proven, ImmutableHashSet<PeerId> Excluded)
+internal sealed record RingMembership(bool RequiresUptime, ImmutableHashSet<PeerId> Proven, ImmutableHashSet<PeerId> Excluded)
 {
     /// <summary>
     /// The number of proven peers at which only proven peers host vnodes. With 30 peers, each hosts a tenth of all vnodes, and three simultaneous failures lose
     /// no data in five of six cases. With fewer peers, both the load and the risk grow quickly.
     /// </summary>
-    public const int Enough = 30;
+    public const int MinProvenPeers = 30;
 
     // Below this number, all peers host vnodes again. Between the two thresholds, the mode does not change.
-    private const int TooFew = 20;
+    private const int MinProvenPeersToContinue = 20;
 
     // Three failed calls with no successes fall below the first threshold, and so does a peer caught forging runs. Unknown peers have a reputation of 0.5.
-    private const double ReputationToStay = 0.25;
-    private const double ReputationToReturn = 1.0 / 3;
+    private const double MinReputationToStay = 0.25;
+    private const double MinReputationToReturn = 1.0 / 3;
 
     private const string NoPublicRange = "local";
 
     /// <summary>The membership with no known peers.</summary>
-    public static Membership Empty { get; } = new(AsksProof: false, [], []);
+    public static RingMembership Empty { get; } = new(RequiresUptime: false, [], []);
 
     /// <summary>Recomputes the membership from current uptimes and reputations.</summary>
-    /// <param name="holders">The online peers that offer to host vnodes.</param>
+    /// <param name="candidates">The online peers that offer to host vnodes.</param>
     /// <param name="uptimes">The observed uptime of each peer.</param>
-    /// <param name="reputationOf">Returns a peer's reputation, from 0 to 1.</param>
-    public Membership Next(IReadOnlyCollection<PeerId> holders, Uptimes uptimes, Func<string, double> reputationOf)
+    /// <param name="getReputation">Returns a peer's reputation, from 0 to 1.</param>
+    public RingMembership Next(IReadOnlyCollection<PeerId> candidates, Uptimes uptimes, Func<string, double> getReputation)
     {
-        var excluded = holders
-            .Where(peer => reputationOf(peer.ToString()) < (Excluded.Contains(peer) ? ReputationToReturn : ReputationToStay))
+        var excluded = candidates
+            .Where(peer => getReputation(peer.ToString()) < (Excluded.Contains(peer) ? MinReputationToReturn : MinReputationToStay))
             .ToImmutableHashSet();
-        var proven = holders.Where(peer => !excluded.Contains(peer) && uptimes.Of(peer).IsProven(Proven.Contains(peer))).ToImmutableHashSet();
-        return new Membership(proven.Count >= (AsksProof ? TooFew : Enough), proven, excluded);
+        var proven = candidates.Where(peer => !excluded.Contains(peer) && uptimes.Get(peer).IsProven(Proven.Contains(peer))).ToImmutableHashSet();
+        return new RingMembership(proven.Count >= (RequiresUptime ? MinProvenPeersToContinue : MinProvenPeers), proven, excluded);
     }
 
     /// <summary>Returns the given peers that are ring members, ordered by peer id.</summary>
-    public IReadOnlyList<RingMember> Of(IEnumerable<RingMember> holders)
+    public IReadOnlyList<RingMember> SelectMembers(IEnumerable<RingMember> candidates)
     {
-        var members = holders.Where(holder => AsksProof ? Proven.Contains(holder.Peer) : !Excluded.Contains(holder.Peer)).OrderBy(m => m.Peer).ToList();
+        var members = candidates.Where(candidate => RequiresUptime ? Proven.Contains(candidate.Peer) : !Excluded.Contains(candidate.Peer)).OrderBy(m => m.Peer).ToList();
 
         // In a public network, peers without a public address share one range. Otherwise they could occupy every replica of a vnode. Count ranges instead of
         // peers, so that fake identities without a range cannot outvote real peers.
         var ranges = members.Select(member => member.Range).OfType<string>().Distinct(StringComparer.Ordinal).Count();
-        return AsksProof && ranges >= TooFew ? members.ConvertAll(member => member with { Range = member.Range ?? NoPublicRange }) : members;
+        return RequiresUptime && ranges >= MinProvenPeersToContinue ? members.ConvertAll(member => member with { Range = member.Range ?? NoPublicRange }) : members;
     }
 }

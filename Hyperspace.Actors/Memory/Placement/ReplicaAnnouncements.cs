@@ -12,13 +12,13 @@ using Hyperspace.Libp2p.PubSub;
 namespace Hyperspace.Actors.Memory.Placement;
 
 /// <summary>A verified announcement from a replica peer.</summary>
-/// <param name="Holder">The peer and the vnodes that it hosts.</param>
-/// <param name="Leaves">Whether the peer has stopped hosting vnodes.</param>
+/// <param name="Replica">The peer and the vnodes that it hosts.</param>
+/// <param name="IsLeaving">Whether the peer has stopped hosting vnodes.</param>
 /// <param name="Addresses">The listen addresses that the peer claims. They are verified only when dialed.</param>
-internal sealed record HolderAnnouncement(Holder Holder, bool Leaves, IReadOnlyList<Multiaddr> Addresses);
+internal sealed record ReplicaAnnouncement(ReplicaPeer Replica, bool IsLeaving, IReadOnlyList<Multiaddr> Addresses);
 
 /// <summary>Signs and validates the announcements of peers that host vnode replicas.</summary>
-internal static class Announcements
+internal static class ReplicaAnnouncements
 {
     private const int MaxBytes = 64 * 1024;
     private const int MaxAddresses = 8;
@@ -27,7 +27,7 @@ internal static class Announcements
     private static readonly TimeSpan MaxAge = TimeSpan.FromHours(1);
 
     /// <summary>The record definition for <see cref="Topics.Memory"/>.</summary>
-    internal static RecordTopic<HolderAnnouncement> Topic { get; } = new(Read);
+    internal static RecordTopic<ReplicaAnnouncement> Topic { get; } = new(Read);
 
     /// <summary>Creates a signed announcement of the vnodes that this peer hosts.</summary>
     public static SignedEnvelope Seal(
@@ -35,14 +35,14 @@ internal static class Announcements
         IEnumerable<KeyValuePair<int, VnodeContent>> vnodes,
         IEnumerable<Multiaddr> addresses,
         HybridTime time,
-        bool leaves = false
+        bool isLeaving = false
     ) =>
         SignedEnvelope.Seal(
             identity.Keys,
             EnvelopeTypes.MemoryHolder,
             new MemoryHolder
             {
-                Leaves = leaves,
+                Leaves = isLeaving,
                 Vnodes =
                 {
                     vnodes.Select(vnode => new VnodeDigest
@@ -61,18 +61,18 @@ internal static class Announcements
     /// Parses an announcement received directly from its author. Returns null if it fails verification or exceeds a limit. The announcement is treated as
     /// current regardless of the author's clock.
     /// </summary>
-    public static HolderAnnouncement? OpenOf(PeerId peer, ReadOnlyMemory<byte> data, DateTimeOffset now) =>
+    public static ReplicaAnnouncement? OpenDirect(PeerId peer, ReadOnlyMemory<byte> data, DateTimeOffset now) =>
         data.Length <= MaxBytes && SignedEnvelope.OpenAsSigned(data, out _) is { } envelope && envelope.Author == peer ? Read(envelope, now) : null;
 
     /// <summary>Parses an announcement received through gossip. Old announcements are rejected, because their author may have left.</summary>
-    private static HolderAnnouncement? Open(ReadOnlyMemory<byte> data, DateTimeOffset now) =>
+    private static ReplicaAnnouncement? OpenGossiped(ReadOnlyMemory<byte> data, DateTimeOffset now) =>
         data.Length <= MaxBytes
         && SignedEnvelope.Open(data, now, out _) is { } envelope
         && now - DateTimeOffset.FromUnixTimeMilliseconds((long)envelope.Time.WallMs) <= MaxAge
             ? Read(envelope, now)
             : null;
 
-    private static HolderAnnouncement? Read(SignedEnvelope envelope, DateTimeOffset now)
+    private static ReplicaAnnouncement? Read(SignedEnvelope envelope, DateTimeOffset now)
     {
         if (envelope.Type != EnvelopeTypes.MemoryHolder)
         {
@@ -89,7 +89,7 @@ internal static class Announcements
             return null;
         }
 
-        if (content.Vnodes.Count > MemoryLimits.Vnodes || content.Addresses.Count > MaxAddresses || content.Vnodes.Any(v => v.Number >= MemoryLimits.Vnodes))
+        if (content.Vnodes.Count > MemoryLimits.VnodeCount || content.Addresses.Count > MaxAddresses || content.Vnodes.Any(v => v.Number >= MemoryLimits.VnodeCount))
         {
             return null;
         }
@@ -101,18 +101,18 @@ internal static class Announcements
         }
 
         var addresses = content.Addresses.Select(text => Multiaddr.TryParse(text, out var address) ? address : null).OfType<Multiaddr>().ToList();
-        return new HolderAnnouncement(new Holder(envelope.Author, RangeOf(addresses), envelope.Time, now, vnodes.ToImmutable()), content.Leaves, addresses);
+        return new ReplicaAnnouncement(new ReplicaPeer(envelope.Author, GetAddressRange(addresses), envelope.Time, now, vnodes.ToImmutable()), content.Leaves, addresses);
     }
 
     /// <summary>Returns the address range of the first public address, or null if no address is public.</summary>
-    public static string? RangeOf(IReadOnlyList<Multiaddr> addresses) =>
+    public static string? GetAddressRange(IReadOnlyList<Multiaddr> addresses) =>
         addresses
-            .Select(address => IPAddress.TryParse(address.GetValue("ip4") ?? address.GetValue("ip6"), out var ip) ? RingMember.RangeOf(ip) : null)
+            .Select(address => IPAddress.TryParse(address.GetValue("ip4") ?? address.GetValue("ip6"), out var ip) ? RingMember.GetAddressRange(ip) : null)
             .FirstOrDefault(range => range is not null);
 
-    private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out HolderAnnouncement? announcement)
+    private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReplicaAnnouncement? announcement)
     {
-        announcement = topic == Topics.Memory ? Open(data, now) : null;
+        announcement = topic == Topics.Memory ? OpenGossiped(data, now) : null;
         return announcement is null ? Validation.Reject : Validation.Accept;
     }
 }

@@ -4,13 +4,13 @@ using System.Runtime.InteropServices;
 namespace Hyperspace.Actors.Memory.Search;
 
 /// <summary>Accumulates the BM25 scores of documents, one query term at a time. The buffers are reused across queries. This type is not thread-safe.</summary>
-internal sealed class ScoreSums
+internal sealed class Bm25Accumulator
 {
     // The number of documents ahead at which a length is prefetched.
-    private const int Ahead = 32;
+    private const int PrefetchDistance = 32;
 
     private readonly List<int> _found = [];
-    private int[] _withTerm = [];
+    private int[] _termDocuments = [];
 
     // Stored together, because both values are read together and are usually not in the CPU cache.
     private (float Frequency, float Score)[] _sums = [];
@@ -19,10 +19,10 @@ internal sealed class ScoreSums
     public ReadOnlySpan<int> Found => CollectionsMarshal.AsSpan(_found);
 
     /// <summary>The number of documents that contain the current term.</summary>
-    public int WithTerm { get; private set; }
+    public int DocumentFrequency { get; private set; }
 
     /// <summary>The highest score.</summary>
-    public float Best { get; private set; }
+    public float MaxScore { get; private set; }
 
     /// <summary>The score of a document.</summary>
     public float this[int document] => _sums[document].Score;
@@ -35,7 +35,7 @@ internal sealed class ScoreSums
         Clear();
         if (_sums.Length < documents)
         {
-            (_sums, _withTerm) = (new (float, float)[2 * documents], new int[2 * documents]);
+            (_sums, _termDocuments) = (new (float, float)[2 * documents], new int[2 * documents]);
         }
     }
 
@@ -47,18 +47,18 @@ internal sealed class ScoreSums
             _sums[document] = default;
         }
 
-        foreach (var document in _withTerm.AsSpan(0, WithTerm))
+        foreach (var document in _termDocuments.AsSpan(0, DocumentFrequency))
         {
             _sums[document] = default;
         }
 
         _found.Clear();
-        (WithTerm, Best) = (0, float.Epsilon);
+        (DocumentFrequency, MaxScore) = (0, float.Epsilon);
     }
 
     /// <summary>Prefetches a document's sums into the CPU cache.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public void Fetch(int document) => ProcessorCache.Fetch(ref _sums[document]);
+    public void Prefetch(int document) => CpuCache.Prefetch(ref _sums[document]);
 
     /// <summary>Adds to a document's frequency of the current term. Returns 1 if this is the term's first occurrence in the document, or 0 otherwise.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -69,7 +69,7 @@ internal sealed class ScoreSums
         sum += frequency;
         if (isFirst != 0)
         {
-            _withTerm[WithTerm++] = document;
+            _termDocuments[DocumentFrequency++] = document;
         }
 
         return isFirst;
@@ -81,13 +81,13 @@ internal sealed class ScoreSums
     /// <param name="lengths">The number of words in each document.</param>
     public void EndTerm(DocumentCounts counts, int term, ReadOnlySpan<int> lengths)
     {
-        var (rarity, norm, sums, best) = (counts.RarityOf(term), counts.Norm, _sums, Best);
-        ReadOnlySpan<int> documents = _withTerm.AsSpan(0, WithTerm);
+        var (rarity, norm, sums, best) = (counts.GetIdf(term), counts.Norm, _sums, MaxScore);
+        ReadOnlySpan<int> documents = _termDocuments.AsSpan(0, DocumentFrequency);
         for (var i = 0; i < documents.Length; i++)
         {
-            if (i + Ahead < documents.Length)
+            if (i + PrefetchDistance < documents.Length)
             {
-                ProcessorCache.Fetch(in lengths[documents[i + Ahead]]);
+                CpuCache.Prefetch(in lengths[documents[i + PrefetchDistance]]);
             }
 
             var document = documents[i];
@@ -102,6 +102,6 @@ internal sealed class ScoreSums
             best = Math.Max(best, sum.Score);
         }
 
-        (WithTerm, Best) = (0, best);
+        (DocumentFrequency, MaxScore) = (0, best);
     }
 }

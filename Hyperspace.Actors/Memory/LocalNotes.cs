@@ -13,32 +13,32 @@ namespace Hyperspace.Actors.Memory;
 /// <summary>The outcome of a memory command: the records to store, or a refusal.</summary>
 /// <param name="Records">The new records, with the note first.</param>
 /// <param name="Refusal">The refusal, or null if the command is accepted.</param>
-internal sealed record Decision(IReadOnlyList<MemoryRecord> Records, Refusal? Refusal = null)
+internal sealed record MemoryDecision(IReadOnlyList<MemoryRecord> Records, Refusal? Refusal = null)
 {
     /// <summary>Creates a decision that rejects a command.</summary>
-    public static Decision Refused(string code, string message) => new([], new Refusal(code, message));
+    public static MemoryDecision Refused(string code, string message) => new([], new Refusal(code, message));
 }
 
 /// <summary>The private and shared notes that this peer authored. This type is not thread-safe and does no I/O.</summary>
-internal sealed class OwnNotes
+internal sealed class LocalNotes
 {
     private readonly PeerIdentity _identity;
     private readonly HybridClock _clock;
-    private readonly PrivateNotes _key;
-    private readonly string _self;
+    private readonly NoteEncryption _encryption;
+    private readonly string _localPeerId;
     private readonly MemorySet _private;
     private readonly MemorySet _shared;
     private readonly Dictionary<int, HashSet<string>> _vnodes = [];
 
     /// <param name="identity">The identity that signs the notes.</param>
     /// <param name="clock">The clock for note timestamps.</param>
-    /// <param name="key">Encrypts and decrypts the private notes.</param>
+    /// <param name="encryption">Encrypts and decrypts the private notes.</param>
     /// <param name="words">Splits notes into search terms.</param>
     /// <param name="stored">The previously stored records.</param>
-    public OwnNotes(PeerIdentity identity, HybridClock clock, PrivateNotes key, NoteWords words, IReadOnlyList<SignedEnvelope> stored)
+    public LocalNotes(PeerIdentity identity, HybridClock clock, NoteEncryption encryption, NoteTokenizer words, IReadOnlyList<SignedEnvelope> stored)
     {
-        (_identity, _clock, _key, _self) = (identity, clock, key, identity.PeerId.ToString());
-        _private = new MemorySet(words, item => key.Open(item.Scope, item.Item.Sealed.Span), new MemoryIndex());
+        (_identity, _clock, _encryption, _localPeerId) = (identity, clock, encryption, identity.PeerId.ToString());
+        _private = new MemorySet(words, item => encryption.Decrypt(item.Scope, item.Item.Sealed.Span), new MemoryIndex());
         _shared = new MemorySet(words, item => item.Item.Open, new MemoryIndex());
 
         // Add notes in write order, so that adjacent notes are contiguous in the index and are read together.
@@ -58,20 +58,20 @@ internal sealed class OwnNotes
     private IEnumerable<NoteInfo> Notes => _private.Notes.Concat(_shared.Notes).Where(note => note.IsReadable);
 
     /// <summary>Returns the ids of this peer's records on a vnode.</summary>
-    public IReadOnlyList<string> IdsOf(int vnode) => _vnodes.TryGetValue(vnode, out var ids) ? [.. ids] : [];
+    public IReadOnlyList<string> GetRecordIds(int vnode) => _vnodes.TryGetValue(vnode, out var ids) ? [.. ids] : [];
 
     /// <summary>Returns a note and the id of its replacement, or null if the note does not exist.</summary>
     public (NoteInfo Note, bool Shared, string? ReplacedBy)? Find(string id) =>
-        _private.Find(id) is { } own ? (own, false, _private.ReplacedBy(own))
-        : _shared.Find(id) is { } shared ? (shared, true, _shared.ReplacedBy(shared))
+        _private.Find(id) is { } privateNote ? (privateNote, false, _private.GetReplacementId(privateNote))
+        : _shared.Find(id) is { } shared ? (shared, true, _shared.GetReplacementId(shared))
         : null;
 
     /// <summary>Returns the notes that match a filter, newest first.</summary>
-    public IEnumerable<NoteInfo> Newest(NoteFilter filter, DateTimeOffset now) =>
-        Notes.Where(note => note.Fits(filter, (ulong)now.ToUnixTimeMilliseconds())).OrderByDescending(note => note.WallMs).ThenByDescending(note => note.Seq);
+    public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now) =>
+        Notes.Where(note => note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds())).OrderByDescending(note => note.WallMs).ThenByDescending(note => note.Seq);
 
     /// <summary>Searches the private notes and the shared notes separately.</summary>
-    public (RecallAnswer Private, RecallAnswer Shared) Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit) =>
+    public (RecallResult Private, RecallResult Shared) Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit) =>
         (_private.Search(terms, filter, now, limit), _shared.Search(terms, filter, now, limit));
 
     /// <summary>Returns whether this peer has forgotten one of its shared notes.</summary>
@@ -93,17 +93,17 @@ internal sealed class OwnNotes
     }
 
     /// <summary>Validates a store command and returns the records to write.</summary>
-    public Decision Decide(MemoryCommands.Store command, DateTimeOffset now)
+    public MemoryDecision Decide(MemoryCommands.Store command, DateTimeOffset now)
     {
-        if (Objection(command, now) is { } objection)
+        if (Validate(command, now) is { } refusal)
         {
-            return new Decision([], objection);
+            return new MemoryDecision([], refusal);
         }
 
         var text = command.Shared ? Redaction.Apply(command.Content) : command.Content;
-        if (text.Length > MemoryLimits.MaxContent)
+        if (text.Length > MemoryLimits.MaxContentLength)
         {
-            return Decision.Refused(ErrorCodes.TooLarge, "The note exceeds the maximum length after its secrets are replaced with redaction placeholders. Split it into several notes.");
+            return MemoryDecision.Refused(ErrorCodes.TooLarge, "The note exceeds the maximum length after its secrets are replaced with redaction placeholders. Split it into several notes.");
         }
 
         var content = new MemoryContent
@@ -113,13 +113,13 @@ internal sealed class OwnNotes
             Tags = { command.Tags ?? [] },
         };
         var session = new SessionId(command.SessionId);
-        var (set, scope) = command.Shared ? (_shared, MemoryScope.OfShared(_self, session)) : (_private, _key.ScopeOf(_self, session));
+        var (set, scope) = command.Shared ? (_shared, MemoryScope.ForSharedNotes(_localPeerId, session)) : (_private, _encryption.GetScope(_localPeerId, session));
         var item = new MemoryItem
         {
-            Scope = KeyOf(scope),
+            Scope = GetScopeKey(scope),
 
             // Use the time as a lower bound. After a disk loss the sequence would otherwise restart, and other peers would treat new notes as forgotten.
-            Seq = Math.Max(set.LastSeq(scope) + 1, (ulong)now.ToUnixTimeMilliseconds()),
+            Seq = Math.Max(set.GetLastSeq(scope) + 1, (ulong)now.ToUnixTimeMilliseconds()),
             ExpiresMs = command.ExpiresAt is { } expires ? (ulong)expires.ToUnixTimeMilliseconds() : 0,
         };
         if (command.Shared)
@@ -128,48 +128,48 @@ internal sealed class OwnNotes
         }
         else
         {
-            item.Sealed = UnsafeByteOperations.UnsafeWrap(_key.Seal(scope, content));
+            item.Sealed = UnsafeByteOperations.UnsafeWrap(_encryption.Encrypt(scope, content));
         }
 
         var note = Seal(EnvelopeTypes.Memory, item);
         if (command.Replaces is null)
         {
-            return new Decision([note]);
+            return new MemoryDecision([note]);
         }
 
-        var (old, _, _) = Find(NoteId.Read(command.Replaces)!.Value.EnvelopeId)!.Value;
-        return new Decision([
+        var (old, _, _) = Find(NoteId.Parse(command.Replaces)!.Value.EnvelopeId)!.Value;
+        return new MemoryDecision([
             note,
             Seal(
                 EnvelopeTypes.MemoryReplace,
                 new MemoryReplace
                 {
-                    Scope = KeyOf(old.Scope),
+                    Scope = GetScopeKey(old.Scope),
                     Id = ByteString.CopyFrom(Convert.FromHexString(old.Id)),
-                    By = NoteId.Of(note.Scope.Vnode, note.Id),
+                    By = NoteId.Format(note.Scope.Vnode, note.Id),
                 }
             ),
         ]);
     }
 
     /// <summary>Validates a forget command and returns the records to write.</summary>
-    public Decision Decide(MemoryCommands.Forget command)
+    public MemoryDecision Decide(MemoryCommands.Forget command)
     {
         if ((command.Id is null ? 0 : 1) + (command.SessionId is null ? 0 : 1) + (command.All ? 1 : 0) != 1)
         {
-            return Decision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of id, sessionId or all: true.");
+            return MemoryDecision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of id, sessionId or all: true.");
         }
 
         if (command.Id is not null)
         {
-            return NoteId.Read(command.Id) is { } id && Find(id.EnvelopeId) is var (note, _, _)
-                ? new Decision([Forget(note.Scope, [note.Id], 0)])
-                : Decision.Refused(ErrorCodes.NotFound, "This peer has no note with this id. Only a note's author can forget it. Call memory.list to list your notes.");
+            return NoteId.Parse(command.Id) is { } id && Find(id.EnvelopeId) is var (note, _, _)
+                ? new MemoryDecision([CreateForgetRecord(note.Scope, [note.Id], 0)])
+                : MemoryDecision.Refused(ErrorCodes.NotFound, "This peer has no note with this id. Only a note's author can forget it. Call memory.list to list your notes.");
         }
 
-        var session = NoteFilter.HashOf(command.SessionId ?? "");
+        var session = NoteFilter.HashName(command.SessionId ?? "");
         var scopes = Notes.Where(note => command.All || note.Session == session).Select(note => note.Scope).Distinct();
-        return new Decision([.. scopes.Select(scope => Forget(scope, [], Math.Max(_private.LastSeq(scope), _shared.LastSeq(scope))))]);
+        return new MemoryDecision([.. scopes.Select(scope => CreateForgetRecord(scope, [], Math.Max(_private.GetLastSeq(scope), _shared.GetLastSeq(scope))))]);
     }
 
     /// <summary>Adds records. Returns the change to write to disk.</summary>
@@ -179,7 +179,7 @@ internal sealed class OwnNotes
         foreach (var record in records)
         {
             // A forget or replacement record may arrive before its notes, so add it to both sets.
-            List<Addition> additions = record is ItemRecord item
+            List<MemorySetAddResult> additions = record is ItemRecord item
                 ? [(item.Item.Open is null ? _private : _shared).Add(record)]
                 : [_private.Add(record), _shared.Add(record)];
             if (additions[0].IsNew)
@@ -198,24 +198,24 @@ internal sealed class OwnNotes
         return new MemoryChange(null, added, removed);
     }
 
-    private Refusal? Objection(MemoryCommands.Store command, DateTimeOffset now)
+    private Refusal? Validate(MemoryCommands.Store command, DateTimeOffset now)
     {
         var tags = command.Tags ?? [];
         return command switch
         {
             { Content.Length: 0 } => new Refusal(ErrorCodes.InvalidParams, "content is empty. Provide the text to store."),
-            { Content.Length: > MemoryLimits.MaxContent } => new Refusal(
+            { Content.Length: > MemoryLimits.MaxContentLength } => new Refusal(
                 ErrorCodes.TooLarge,
-                $"content has {command.Content.Length} characters; the maximum is {MemoryLimits.MaxContent}. "
+                $"content has {command.Content.Length} characters; the maximum is {MemoryLimits.MaxContentLength}. "
                     + $"Split it into several notes, which also improves search results."
             ),
-            { SessionId.Length: > MemoryLimits.MaxName } => new Refusal(ErrorCodes.InvalidParams, $"sessionId exceeds the maximum of {MemoryLimits.MaxName} characters."),
-            _ when tags.Count > MemoryLimits.MaxTags || tags.Any(tag => tag.Length is 0 or > MemoryLimits.MaxName) => new Refusal(
+            { SessionId.Length: > MemoryLimits.MaxNameLength } => new Refusal(ErrorCodes.InvalidParams, $"sessionId exceeds the maximum of {MemoryLimits.MaxNameLength} characters."),
+            _ when tags.Count > MemoryLimits.MaxTags || tags.Any(tag => tag.Length is 0 or > MemoryLimits.MaxNameLength) => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid tags: expected at most {MemoryLimits.MaxTags} tags of 1 to {MemoryLimits.MaxName} characters each."
+                $"Invalid tags: expected at most {MemoryLimits.MaxTags} tags of 1 to {MemoryLimits.MaxNameLength} characters each."
             ),
             { ExpiresAt: { } expires } when expires <= now => new Refusal(ErrorCodes.InvalidParams, "expiresAt must be in the future."),
-            { Replaces: { } old } when NoteId.Read(old) is not { } id || Find(id.EnvelopeId) is null => new Refusal(
+            { Replaces: { } old } when NoteId.Parse(old) is not { } id || Find(id.EnvelopeId) is null => new Refusal(
                 ErrorCodes.NotFound,
                 "Invalid replaces: expected the id of one of this peer's notes. Call memory.list to list them."
             ),
@@ -223,12 +223,12 @@ internal sealed class OwnNotes
         };
     }
 
-    private MemoryRecord Forget(MemoryScope scope, IEnumerable<string> ids, ulong throughSeq) =>
+    private MemoryRecord CreateForgetRecord(MemoryScope scope, IEnumerable<string> ids, ulong throughSeq) =>
         Seal(
             EnvelopeTypes.MemoryForget,
             new MemoryForget
             {
-                Scope = KeyOf(scope),
+                Scope = GetScopeKey(scope),
                 Ids = { ids.Select(id => ByteString.CopyFrom(Convert.FromHexString(id))) },
                 ThroughSeq = throughSeq,
             }
@@ -238,5 +238,5 @@ internal sealed class OwnNotes
         MemoryRecord.Read(SignedEnvelope.Seal(_identity.Keys, type, payload.ToByteArray(), _clock.Next()), out var reason)
         ?? throw new InvalidOperationException("A locally created record failed validation: " + reason);
 
-    private static ByteString KeyOf(MemoryScope scope) => ByteString.CopyFrom(Convert.FromHexString(scope.Key));
+    private static ByteString GetScopeKey(MemoryScope scope) => ByteString.CopyFrom(Convert.FromHexString(scope.Key));
 }
