@@ -80,7 +80,7 @@ public static class ClusterMemberExtensions
             builder
                 .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
                 .WithSessions()
-                .WithChannels(new PayerTimes(), (system, _) => MemberCalls.ThroughGateway(system))
+                .WithChannels(new PayerTimeouts(), (system, _) => MemberCalls.ThroughGateway(system))
                 .WithTrustCopy()
                 .WithMemberTools()
         );

@@ -78,7 +78,7 @@ public static class PeerExtensions
                         [
                             Ratings.Set(registry.Get<ActorKeys.Reputation>()),
                             // A light peer does not need other peers' settlements.
-                            .. options.Profile == PeerProfile.Light ? [] : (ReplicatedSet[])[SettlementRecords.Set(registry.Get<ActorKeys.Ledger>())],
+                            .. options.Profile == PeerProfile.Light ? [] : (ReplicatedSet[])[SettlementRecords.CreateReplicatedSet(registry.Get<ActorKeys.Ledger>())],
                         ],
                     resolver => author => resolver.GetService<ITrust>().WeightOf(author) > 0
                 )

@@ -23,12 +23,12 @@ public static class MicropaymentsExtensions
     /// handlers. Call this method after registering the engine. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="TimeProvider"/>
     /// and <see cref="IRpc"/> services.
     /// </summary>
-    public static AkkaConfigurationBuilder WithMicropayments(this AkkaConfigurationBuilder builder) => builder.WithMicropayments(new PayerTimes());
+    public static AkkaConfigurationBuilder WithMicropayments(this AkkaConfigurationBuilder builder) => builder.WithMicropayments(new PayerTimeouts());
 
     /// <summary>Registers the payment channel actors and RPC handlers with custom payer timeouts.</summary>
-    internal static AkkaConfigurationBuilder WithMicropayments(this AkkaConfigurationBuilder builder, PayerTimes times) =>
+    internal static AkkaConfigurationBuilder WithMicropayments(this AkkaConfigurationBuilder builder, PayerTimeouts timeouts) =>
         builder
-            .WithChannels(times, (_, resolver) =>
+            .WithChannels(timeouts, (_, resolver) =>
             {
                 var rpc = resolver.GetService<IRpc>();
                 return (peer, method, payload, deadline) => rpc.CallUnaryAsync(peer, method, payload, deadline);
@@ -46,7 +46,7 @@ public static class MicropaymentsExtensions
                     new ChannelRpc(
                         registry.Get<ActorKeys.PayeeChannels>(),
                         registry.Get<ActorKeys.Channels>(),
-                        MutualCredit.AllTermsOf(identity, options),
+                        MutualCredit.GetAllTerms(identity, options),
                         identity,
                         options.RefundsFailedCalls,
                         resolver.GetService<TimeProvider>()
@@ -56,12 +56,12 @@ public static class MicropaymentsExtensions
 
     /// <summary>Registers only the payer and payee channel regions, which run in every process of a cluster.</summary>
     /// <param name="builder">The actor system builder.</param>
-    /// <param name="times">The payer's timeouts and retry delays.</param>
-    /// <param name="calls">A factory for the function that makes RPC calls to payees.</param>
+    /// <param name="timeouts">The payer's timeouts and retry delays.</param>
+    /// <param name="createCall">A factory for the function that makes RPC calls to payees.</param>
     internal static AkkaConfigurationBuilder WithChannels(
         this AkkaConfigurationBuilder builder,
-        PayerTimes times,
-        Func<ActorSystem, IDependencyResolver, UnaryCall> calls
+        PayerTimeouts timeouts,
+        Func<ActorSystem, IDependencyResolver, UnaryCall> createCall
     ) =>
         builder
             .WithJournalFormat("hyperspace-micropayments", SerializerIds.Micropayments, ChannelJournal.Format)
@@ -69,14 +69,14 @@ public static class MicropaymentsExtensions
                 "payer-channels",
                 (system, registry, resolver) =>
                 {
-                    var payer = new Payer(
+                    var payer = new PayerContext(
                         resolver.GetService<PeerIdentity>(),
-                        new PayeeClient(calls(system, resolver), times.CallDeadline),
+                        new PayeeClient(createCall(system, resolver), timeouts.CallTimeout),
                         new EscrowTransactions(registry, resolver.GetService<IChains>(), resolver.GetService<PeerIdentity>().Wallet),
                         resolver.GetService<PeerOptions>().ChannelDepositMicro,
                         resolver.GetService<PeerOptions>().VoucherWindow,
                         resolver.GetService<TimeProvider>(),
-                        times,
+                        timeouts,
                         static () => RandomNumberGenerator.GetBytes(32)
                     );
                     return key => ActorProps.Create(() => new PayerChannelActor(ChannelKey.Parse(key), payer, registry));
@@ -88,14 +88,14 @@ public static class MicropaymentsExtensions
                 (_, registry, resolver) =>
                 {
                     var identity = resolver.GetService<PeerIdentity>();
-                    var payee = new Payee(
+                    var payee = new PayeeContext(
                         new(identity.PeerId.ToString()),
-                        MutualCredit.AllTermsOf(identity, resolver.GetService<PeerOptions>()),
+                        MutualCredit.GetAllTerms(identity, resolver.GetService<PeerOptions>()),
                         resolver.GetService<IChains>(),
                         new EscrowTransactions(registry, resolver.GetService<IChains>(), identity.Wallet)
                     );
                     return id => ActorProps.Create(() => new PayeeChannelActor(new ChannelId(id), payee, registry));
                 },
-                message => message is ICallCommand call && ChannelIds.IsText(call.EntityId) ? call.EntityId : (message as IPayeeChannelMessage)?.ChannelId.Value
+                message => message is ICallCommand call && ChannelIds.IsValidId(call.EntityId) ? call.EntityId : (message as IPayeeChannelMessage)?.ChannelId.Value
             );
 }

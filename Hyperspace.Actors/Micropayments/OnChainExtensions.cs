@@ -22,13 +22,13 @@ public static class OnChainExtensions
     /// method after registering the channels. Requires the <see cref="IChains"/>, <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services.
     /// </summary>
     public static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, PeerOptions options) =>
-        builder.WithChannelsOnChain(options, new ChannelWatch { SettleAtMicro = options.SettleChannelAtMicro }, TransferInterval);
+        builder.WithChannelsOnChain(options, new ChannelWatchPolicy { SettleThresholdMicro = options.SettleChannelAtMicro }, TransferInterval);
 
     /// <summary>Registers the supporting actors for on-chain channels with a custom watch policy and transfer interval.</summary>
     internal static AkkaConfigurationBuilder WithChannelsOnChain(
         this AkkaConfigurationBuilder builder,
         PeerOptions options,
-        ChannelWatch watch,
+        ChannelWatchPolicy watch,
         TimeSpan transferInterval
     )
     {

@@ -189,7 +189,7 @@ public static class ToolsExtensions
                 registry,
                 peer.Time
             );
-            var funds = new PayerFunds(resolver.GetService<IChains>(), peer.Time);
+            var funds = new PayerBalanceCache(resolver.GetService<IChains>(), peer.Time);
             resolver
                 .GetService<ToolSales>()
                 .Open(new ToolSeller(calls, catalog, desk, sessions, funds, registry, outcomes, handler.PaidRuns, underway, peer.Time));

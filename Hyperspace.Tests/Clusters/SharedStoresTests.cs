@@ -109,7 +109,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
 
         await RunAsync(next, api => api.CallAsync("ledger.audit"));
         using var made = LedgerFile.OpenToRead(Path.Combine(next.DataDirectory, LedgerFile.FileName));
-        Assert.Equal(1, made.Number("SELECT count(*) FROM heard WHERE author = 'other'"));
+        Assert.Equal(1, made.QueryInt64("SELECT count(*) FROM heard WHERE author = 'other'"));
     }
 
     [ThoroughTheory]

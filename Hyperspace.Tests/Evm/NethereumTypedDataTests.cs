@@ -33,7 +33,7 @@ public class NethereumTypedDataTests
     public void Nethereum_recovers_the_signer_of_a_voucher(string domain, string cumulative)
     {
         var channel = Keccak256.Hash("a channel"u8);
-        var digest = new VoucherDomain(domain, 8453, Contract).Digest(channel, UInt128.Parse(cumulative, CultureInfo.InvariantCulture));
+        var digest = new VoucherDomain(domain, 8453, Contract).ComputeDigest(channel, UInt128.Parse(cumulative, CultureInfo.InvariantCulture));
         var data = Data(DomainOf(domain, "1"), "Voucher", [("channelId", "bytes32", Hex.Encode(channel)), ("cumulativeAmount", "uint128", cumulative)]);
         Assert.Equal(Signer, SignerOf(data, Secp256k1.Library.Sign(Key, digest)));
     }

@@ -56,7 +56,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
             ["a channel"] = n => AskAsync<ActorKeys.Channels>(new ChannelListCommands.AddPayer(new ChannelKey(Payee, Currency.Parse($"C{n}")))),
             ["a charge"] = n => AskAsync<ActorKeys.Charges>(Charge(n)),
             ["a payer of charges"] = n => AskAsync<ActorKeys.ChargedPayers>(new ChargedPayerCommands.Add(new PayerKey($"payer-{n}"))),
-            ["a paid fetch"] = n => AskAsync<ActorKeys.Fetches>(new FetchRecord(Authorized(n))),
+            ["a paid fetch"] = n => AskAsync<ActorKeys.Fetches>(new PersistFetchEvent(Authorized(n))),
             ["a transaction"] = n =>
                 AskAsync<ActorKeys.Chain>(new ChainCommands.Submit($"intent-{n}", options.Chains[0].ChainId, "0x" + new string('1', 40), "0x")),
         };
@@ -67,10 +67,10 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
         _moving = await OpenAsync(Mover, ChannelPair.Payee);
         await OpenAsync(Payee, payee);
 
-        var own = MutualCredit.AllTermsOf(identity, options)[^1];
+        var own = MutualCredit.GetAllTerms(identity, options)[^1];
         var pay = new PayerChannelCommands.Pay(new ChannelKey(identity.PeerId.ToString(), Currency.Usdc), "r", Amount.MicroUsdc(1), own, identity.Binding);
         var terms = PayerChannelState.Propose(pay, ChannelPair.Payer.Wallet.Address.Span, new byte[32], DepositMicro).Terms;
-        _earning = new PayeeChannelCommands.Open(ChannelIds.ToId(ChannelIds.Of(terms)), ChannelPair.PayerId, terms, ChannelPair.Payer.Binding);
+        _earning = new PayeeChannelCommands.Open(ChannelIds.ToId(ChannelIds.Compute(terms)), ChannelPair.PayerId, terms, ChannelPair.Payer.Binding);
         Assert.IsType<PayeeChannelView>(await AskAsync<ActorKeys.PayeeChannels>(_earning));
         Assert.IsType<VoucherAccepted>(await AskAsync<ActorKeys.PayeeChannels>(Voucher(0)));
 
@@ -97,10 +97,10 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
         Assert.Equal("written", await writer.Ask<string>(new object[] { proposed!, new PayerChannelEvents.Confirmed() }, Timeout));
         await writer.GracefulStop(Timeout);
         Assert.IsType<ChannelListed>(await AskAsync<ActorKeys.Channels>(new ChannelListCommands.AddPayer(key)));
-        return ChannelIds.ToId(ChannelIds.Of(proposed!.Terms));
+        return ChannelIds.ToId(ChannelIds.Compute(proposed!.Terms));
     }
 
-    private PaymentTerms TermsOf(PeerIdentity paid) => MutualCredit.TermsOf(paid, options);
+    private PaymentTerms TermsOf(PeerIdentity paid) => MutualCredit.GetTerms(paid, options);
 
     private PayerChannelCommands.Pay Pay(string request) =>
         new(new ChannelKey(Payee, Currency.Usdc), request, Amount.MicroUsdc(1), TermsOf(payee), payee.Binding);

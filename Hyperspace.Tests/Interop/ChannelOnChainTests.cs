@@ -75,7 +75,7 @@ public class ChannelOnChainTests
             builder =>
                 builder
                     .WithChains(new ChainPollingOptions { PollInterval = TimeSpan.FromMilliseconds(50) })
-                    .WithMicropayments(new PayerTimes { MinBackoff = TimeSpan.FromMilliseconds(100), MaxBackoff = TimeSpan.FromMilliseconds(500) }),
+                    .WithMicropayments(new PayerTimeouts { MinBackoff = TimeSpan.FromMilliseconds(100), MaxBackoff = TimeSpan.FromMilliseconds(500) }),
             services => services.AddSingleton(identity).AddSingleton<IRpc>(_ => network.Join(identity.PeerId)).AddChains(),
             options => options with { Chains = [chain.Options], MaxCreditMicro = 0 }
         );

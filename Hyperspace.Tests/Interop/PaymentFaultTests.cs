@@ -16,7 +16,7 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
     private const int PriceUnits = 1000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    public static TheoryData<string> Points => [.. ChargeFaults.All.Where(point => point != ChargeFaults.GivenBack), .. FetchFaults.All];
+    public static TheoryData<string> Points => [.. ChargeFaults.All.Where(point => point != ChargeFaults.Refunded), .. FetchFaults.All];
 
     [ThoroughTheory]
     [MemberData(nameof(Points))]
@@ -88,7 +88,7 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
         var pair = await fixture.Value;
         await pair.ReviveAsync();
         var (tokens, books, session) = (await pair.TokensAsync(), await pair.BooksAsync(), await pair.BeginAsync());
-        pair.Seller.CrashAt(ChargeFaults.GivenBack);
+        pair.Seller.CrashAt(ChargeFaults.Refunded);
         using var timeout = new CancellationTokenSource(Timeout);
         var died = pair.Seller.WaitForExitAsync(timeout.Token);
         pair.Tool.Break(true);

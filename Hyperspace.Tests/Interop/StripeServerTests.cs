@@ -61,7 +61,7 @@ public class StripeServerTests
     private static async Task<EngineFixture> StartAsync(PayServerPartner server, string key, string card)
     {
         var engine = await EngineFixture.StartAsync(
-            builder => builder.WithSessions().WithFetch(new FetchTimes { SweepEvery = TimeSpan.FromHours(1) }),
+            builder => builder.WithSessions().WithFetch(new FetchTimeouts { SweepInterval = TimeSpan.FromHours(1) }),
             services => services.AddSingleton(ChannelPair.Payer),
             options => options with { Stripe = new StripeOptions(key, card, new Uri(server.Url, "/")) }
         );

@@ -52,8 +52,8 @@ public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
         var address = Hex.Encode(GoldenKeys.Wallet.Address.Span);
         Assert.Equal(address, answer.GetProperty("address").GetString());
         Assert.Equal(address, answer.GetProperty("recovered").GetString());
-        Assert.Equal(ChannelIds.ToId(ChannelIds.Of(terms)).Value, answer.GetProperty("channelId").GetString());
-        Assert.Equal(Hex.Encode(VoucherDomain.Of(terms).Digest(voucher.ChannelId.Span, cumulative)), answer.GetProperty("digest").GetString());
+        Assert.Equal(ChannelIds.ToId(ChannelIds.Compute(terms)).Value, answer.GetProperty("channelId").GetString());
+        Assert.Equal(Hex.Encode(VoucherDomain.FromTerms(terms).ComputeDigest(voucher.ChannelId.Span, cumulative)), answer.GetProperty("digest").GetString());
         Assert.Equal(HexOf(voucher.Signature), answer.GetProperty("signature").GetString());
 
         var theirs = voucher.Clone();

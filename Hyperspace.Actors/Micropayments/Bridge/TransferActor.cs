@@ -33,7 +33,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
         : base("channel-transfers", Journals.Payments)
     {
         (_registry, _chains, _wallet, _interval, _time) = (registry, chains, wallet, interval, time);
-        Recover<ITransferEvent>(happened => _state = _state.Apply(happened));
+        Recover<ITransferEvent>(evt => _state = _state.Apply(evt));
         Recover<RecoveryCompleted>(_ =>
         {
             foreach (var transfer in _state.Open)
@@ -47,7 +47,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
         Command<Checked>(OnChecked);
         Command<TransferCommands.Get>(get =>
             Sender.Tell(
-                (object?)_state.Transfers.GetValueOrDefault(get.ChannelId)?.View()
+                (object?)_state.Transfers.GetValueOrDefault(get.ChannelId)?.ToView()
                     ?? new Refusal(ErrorCodes.NotFound, "No transfer to another chain was found for this channel.")
             )
         );
@@ -72,10 +72,10 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
     /// <summary>Loads the channel to transfer and checks that the wallet can fund the new channel.</summary>
     private async Task<object> CheckAsync(TransferCommands.Begin begin)
     {
-        var answer = await _registry.Get<ActorKeys.Channels>().Ask<object>(new GetChannelTotals(), AskTimeout);
-        if (answer is not ChannelTotals totals)
+        var reply = await _registry.Get<ActorKeys.Channels>().Ask<object>(new GetChannelTotals(), AskTimeout);
+        if (reply is not ChannelTotals totals)
         {
-            return answer as Refusal ?? new Refusal(ErrorCodes.Internal, "The channel list did not respond.");
+            return reply as Refusal ?? new Refusal(ErrorCodes.Internal, "The channel list did not respond.");
         }
 
         var channel = totals.Paying.FirstOrDefault(c => c.ChannelId == begin.ChannelId);
@@ -85,12 +85,12 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             try
             {
                 using var deadline = new CancellationTokenSource(AskTimeout);
-                var has = await chain.GetTokenBalanceAsync(_wallet, deadline.Token);
-                if (has < needed)
+                var balance = await chain.GetTokenBalanceAsync(_wallet, deadline.Token);
+                if (balance < needed)
                 {
                     return new Refusal(
                         ErrorCodes.PaymentInsufficient,
-                        $"This peer's wallet has {has} units of {chain.Options.Token.Currency} on chain {begin.ToChainId}, but the new channel needs "
+                        $"This peer's wallet has {balance} units of {chain.Options.Token.Currency} on chain {begin.ToChainId}, but the new channel needs "
                             + $"up to {needed}. Tokens are not bridged automatically. Fund the wallet on that chain first."
                     );
                 }
@@ -113,24 +113,24 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
         var (begun, refusal) = _state.Decide(found.Begin, found.Channel, escrows, _time.GetUtcNow());
         if (begun is null)
         {
-            Sender.Tell((object?)refusal ?? _state.Transfers[found.Begin.ChannelId].View());
+            Sender.Tell((object?)refusal ?? _state.Transfers[found.Begin.ChannelId].ToView());
             return;
         }
 
-        Persist(begun, happened =>
+        Persist(begun, evt =>
         {
-            _state = _state.Apply(happened);
+            _state = _state.Apply(evt);
             FaultPoints.Hit("bridge.begun");
-            Sender.Tell(_state.Transfers[happened.ChannelId].View());
-            Self.Tell(new Continue(happened.ChannelId));
+            Sender.Tell(_state.Transfers[evt.ChannelId].ToView());
+            Self.Tell(new Continue(evt.ChannelId));
         });
     }
 
-    private void OnContinue(Continue go)
+    private void OnContinue(Continue command)
     {
-        if (_state.Transfers.GetValueOrDefault(go.ChannelId) is { IsOver: false } transfer && _busy.Add(go.ChannelId))
+        if (_state.Transfers.GetValueOrDefault(command.ChannelId) is { IsFinished: false } transfer && _busy.Add(command.ChannelId))
         {
-            StepAsync(transfer).PipeTo(Self, failure: e => new StepEnded(go.ChannelId, null, null, e is AskTimeoutException ? "No response yet." : e.Message));
+            StepAsync(transfer).PipeTo(Self, failure: e => new StepEnded(command.ChannelId, null, null, e is AskTimeoutException ? "No response yet." : e.Message));
         }
     }
 
@@ -152,8 +152,8 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             transfer.Step == TransferStep.Closing
                 ? new PayerChannelCommands.Close(key, id)
                 : new PayerChannelCommands.Open(key, transfer.Moved, transfer.Begun.ToChainId);
-        var answer = await payers.Ask<object>(step, StepTimeout);
-        if (answer is Refusal refusal)
+        var reply = await payers.Ask<object>(step, StepTimeout);
+        if (reply is Refusal refusal)
         {
             // The step may have succeeded despite the refusal, so check the channels' state.
             var after = await payers.Ask<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) as PayerChannelHistory;
@@ -165,39 +165,39 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             );
         }
 
-        return new StepEnded(id, transfer.Step, answer is PayerChannelView view ? TransferState.Observe(transfer, [view]) : null, null);
+        return new StepEnded(id, transfer.Step, reply is PayerChannelView view ? TransferState.Observe(transfer, [view]) : null, null);
     }
 
-    private void OnStepEnded(StepEnded stepped)
+    private void OnStepEnded(StepEnded result)
     {
-        _busy.Remove(stepped.ChannelId);
-        if (_state.Transfers.GetValueOrDefault(stepped.ChannelId) is not { IsOver: false } transfer)
+        _busy.Remove(result.ChannelId);
+        if (_state.Transfers.GetValueOrDefault(result.ChannelId) is not { IsFinished: false } transfer)
         {
             return;
         }
 
         // Ignore a result for a step that already completed. Such a result can arrive after an actor restart.
-        if (stepped.Happened is null || stepped.Step != transfer.Step)
+        if (result.Event is null || result.Step != transfer.Step)
         {
-            if (stepped.Problem is not null)
+            if (result.Error is not null)
             {
-                _state = _state.WithProblem(stepped.ChannelId, stepped.Problem);
+                _state = _state.WithError(result.ChannelId, result.Error);
             }
 
-            Timers.StartSingleTimer(stepped.ChannelId, new Continue(stepped.ChannelId), _interval);
+            Timers.StartSingleTimer(result.ChannelId, new Continue(result.ChannelId), _interval);
             return;
         }
 
-        PersistFor(ActorRefs.Nobody, stepped.Happened, happened =>
+        PersistFor(ActorRefs.Nobody, result.Event, evt =>
         {
-            _state = _state.Apply(happened);
-            FaultPoints.Hit(happened is TransferEvents.Closed ? "bridge.closed" : "bridge.ended");
-            if (happened is TransferEvents.Failed failed)
+            _state = _state.Apply(evt);
+            FaultPoints.Hit(evt is TransferEvents.Closed ? "bridge.closed" : "bridge.ended");
+            if (evt is TransferEvents.Failed failed)
             {
                 Log.Warning("Transfer of channel {0} failed: {1}", failed.ChannelId, failed.Reason);
             }
 
-            Self.Tell(new Continue(happened.ChannelId));
+            Self.Tell(new Continue(evt.ChannelId));
         });
     }
 
@@ -205,5 +205,5 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
 
     private sealed record Continue(ChannelId ChannelId);
 
-    private sealed record StepEnded(ChannelId ChannelId, TransferStep? Step, ITransferEvent? Happened, string? Problem);
+    private sealed record StepEnded(ChannelId ChannelId, TransferStep? Step, ITransferEvent? Event, string? Error);
 }

@@ -8,22 +8,22 @@ namespace Hyperspace.Actors.Micropayments.Bridge;
 /// <summary>The state of one channel's transfer to another chain.</summary>
 internal sealed record Transfer(TransferEvents.Begun Begun, TransferStep Step, ulong MovedMicro, ChannelId? NewChannelId, string? Error)
 {
-    public bool IsOver => Step is TransferStep.Done or TransferStep.Failed;
+    public bool IsFinished => Step is TransferStep.Done or TransferStep.Failed;
 
     public Amount Moved => new(MovedMicro, Begun.ChannelKey.Currency);
 
-    public ChannelTransferView View() => new(Begun.ChannelId, Begun.FromChainId, Begun.ToChainId, Step, Moved, NewChannelId, Error);
+    public ChannelTransferView ToView() => new(Begun.ChannelId, Begun.FromChainId, Begun.ToChainId, Step, Moved, NewChannelId, Error);
 }
 
 /// <summary>The state of all cross-chain transfers, keyed by the original channel. Each step is idempotent and is retried until its outcome is known.</summary>
 internal sealed record TransferState
 {
     /// <summary>The maximum number of concurrent transfers.</summary>
-    public const int MaxOpen = 100;
+    public const int MaxConcurrentTransfers = 100;
 
     public ImmutableDictionary<ChannelId, Transfer> Transfers { get; init; } = ImmutableDictionary<ChannelId, Transfer>.Empty;
 
-    public IEnumerable<Transfer> Open => Transfers.Values.Where(transfer => !transfer.IsOver);
+    public IEnumerable<Transfer> Open => Transfers.Values.Where(transfer => !transfer.IsFinished);
 
     /// <summary>
     /// Decides whether to start a transfer and returns the event to persist or a refusal. Both are null if the same transfer was already started.
@@ -43,7 +43,7 @@ internal sealed record TransferState
         return channel switch
         {
             _ when known is not null && known.Begun.ToChainId == begin.ToChainId && known.Step != TransferStep.Failed => (null, null),
-            _ when known is { IsOver: false } => (null, new Refusal(ErrorCodes.Conflict, $"The channel is already being transferred to chain {known.Begun.ToChainId}.")),
+            _ when known is { IsFinished: false } => (null, new Refusal(ErrorCodes.Conflict, $"The channel is already being transferred to chain {known.Begun.ToChainId}.")),
             null or { PayeePeerId: null } => (
                 null,
                 new Refusal(ErrorCodes.ChannelNotFound, "This peer has no outgoing channel with that ID. Call micropayments.channel.list to list its channels.")
@@ -69,7 +69,7 @@ internal sealed record TransferState
                 null,
                 new Refusal(ErrorCodes.Conflict, "Another channel to this payee is being transferred. Wait for that transfer to finish.")
             ),
-            _ when Open.Count() >= MaxOpen => (null, new Refusal(ErrorCodes.RateLimited, $"Too many channel transfers are in progress (maximum {MaxOpen}). Try again later.")),
+            _ when Open.Count() >= MaxConcurrentTransfers => (null, new Refusal(ErrorCodes.RateLimited, $"Too many channel transfers are in progress (maximum {MaxConcurrentTransfers}). Try again later.")),
             _ => (new TransferEvents.Begun(begin.ChannelId, channel.ChannelKey, channel.ChainId, begin.ToChainId, now), null),
         };
     }
@@ -137,18 +137,18 @@ internal sealed record TransferState
             ),
         };
 
-    public TransferState Apply(ITransferEvent happened) =>
-        happened switch
+    public TransferState Apply(ITransferEvent evt) =>
+        evt switch
         {
             TransferEvents.Begun e => this with { Transfers = Transfers.SetItem(e.ChannelId, new Transfer(e, TransferStep.Closing, 0, null, null)) },
             TransferEvents.Closed e => With(e.ChannelId, t => t with { Step = TransferStep.Opening, MovedMicro = e.RefundedMicro, Error = null }),
             TransferEvents.Opened e => With(e.ChannelId, t => t with { Step = TransferStep.Done, NewChannelId = e.NewChannelId, Error = null }),
             TransferEvents.Failed e => With(e.ChannelId, t => t with { Step = TransferStep.Failed, Error = e.Reason }),
-            _ => throw new InvalidOperationException($"Unexpected event {happened.GetType()} for a transfer."),
+            _ => throw new InvalidOperationException($"Unexpected event {evt.GetType()} for a transfer."),
         };
 
     /// <summary>Records the error that is delaying a transfer. The error is not persisted.</summary>
-    public TransferState WithProblem(ChannelId channelId, string problem) => With(channelId, t => t.IsOver ? t : t with { Error = problem });
+    public TransferState WithError(ChannelId channelId, string error) => With(channelId, t => t.IsFinished ? t : t with { Error = error });
 
     private TransferState With(ChannelId channelId, Func<Transfer, Transfer> change) =>
         this with

@@ -13,39 +13,39 @@ internal sealed class BalanceWaiters(ITimerScheduler timers)
     /// <summary>The number of waiting streams.</summary>
     public int Count => _waiting.Count;
 
-    /// <summary>Adds a waiting stream and starts its timer. The actor receives <see cref="Overdue"/> when the timer expires.</summary>
+    /// <summary>Adds a waiting stream and starts its timer. The actor receives <see cref="WaitTimedOut"/> when the timer expires.</summary>
     public void Add(MeteringCommands.AwaitBalance wait, IActorRef replyTo)
     {
         var id = _next++;
         _waiting.Add(id, (wait, replyTo));
-        timers.StartSingleTimer((nameof(BalanceWaiters), id), new Overdue(id), wait.Timeout);
+        timers.StartSingleTimer((nameof(BalanceWaiters), id), new WaitTimedOut(id), wait.Timeout);
     }
 
-    /// <summary>Replies to and removes every waiting stream for which <paramref name="answerTo"/> returns a reply.</summary>
-    public void Answer(Func<MeteringCommands.AwaitBalance, object?> answerTo)
+    /// <summary>Replies to and removes every waiting stream for which <paramref name="getReply"/> returns a reply.</summary>
+    public void ReplyToReady(Func<MeteringCommands.AwaitBalance, object?> getReply)
     {
         foreach (var (id, (wait, replyTo)) in _waiting.ToList())
         {
-            if (answerTo(wait) is { } answer)
+            if (getReply(wait) is { } reply)
             {
                 timers.Cancel((nameof(BalanceWaiters), id));
                 _waiting.Remove(id);
-                replyTo.Tell(answer);
+                replyTo.Tell(reply);
             }
         }
     }
 
     /// <summary>Replies to a stream whose wait timed out, unless the stream has already received a reply.</summary>
-    public void Expire(Overdue overdue, Func<MeteringCommands.AwaitBalance, object> answerTo)
+    public void Expire(WaitTimedOut timedOut, Func<MeteringCommands.AwaitBalance, object> getReply)
     {
-        if (_waiting.Remove(overdue.Id, out var late))
+        if (_waiting.Remove(timedOut.Id, out var waiter))
         {
-            late.ReplyTo.Tell(answerTo(late.Wait));
+            waiter.ReplyTo.Tell(getReply(waiter.Wait));
         }
     }
 
     /// <summary>Forwards all pending waits to the shard region, so that they resume wherever the channel starts next.</summary>
-    public void HandTo(IActorRef region)
+    public void ForwardTo(IActorRef region)
     {
         foreach (var (wait, replyTo) in _waiting.Values)
         {
@@ -56,5 +56,5 @@ internal sealed class BalanceWaiters(ITimerScheduler timers)
     }
 
     /// <summary>A timer message indicating that a stream's wait for vouchers timed out.</summary>
-    public sealed record Overdue(long Id) : INoSerializationVerificationNeeded;
+    public sealed record WaitTimedOut(long Id) : INoSerializationVerificationNeeded;
 }

@@ -51,12 +51,12 @@ internal static class CallRefunds
     /// <summary>
     /// Verifies and parses a refund record, regardless of its age. Returns null unless the channel's payee signed the record for this payer and request.
     /// </summary>
-    public static CallRefund? Read(ReadOnlyMemory<byte> record, ChannelKey paidOver, PeerId payer, string requestId)
+    public static CallRefund? Read(ReadOnlyMemory<byte> record, ChannelKey channelKey, PeerId payer, string requestId)
     {
         if (
             record.Length > MaxBytes
             || SignedEnvelope.OpenAsSigned(record, out _) is not { Type: EnvelopeTypes.Refund } envelope
-            || envelope.Author.ToString() != paidOver.PayeePeerId
+            || envelope.Author.ToString() != channelKey.PayeePeerId
         )
         {
             return null;

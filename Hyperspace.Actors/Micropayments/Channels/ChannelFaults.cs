@@ -27,7 +27,7 @@ internal static class ChannelFaults
     public const string PayeeServed = "payee.served";
 
     // These points are hit right after an event is persisted, before any reply or notification is sent.
-    private static readonly Dictionary<Type, string> After = new()
+    private static readonly Dictionary<Type, string> PointsAfterEvent = new()
     {
         [typeof(PayerChannelEvents.Proposed)] = "payer.proposed",
         [typeof(PayerChannelEvents.Confirmed)] = "payer.confirmed",
@@ -49,15 +49,15 @@ internal static class ChannelFaults
 
     /// <summary>All channel fault points.</summary>
     public static IReadOnlyList<string> All { get; } =
-    [PayerFunded, PayerOpenAnswered, PayerReporting, PayerTopUpAnswered, PayerCloseAnswered, PayeeAccepting, PayeeServed, .. After.Values];
+    [PayerFunded, PayerOpenAnswered, PayerReporting, PayerTopUpAnswered, PayerCloseAnswered, PayeeAccepting, PayeeServed, .. PointsAfterEvent.Values];
 
     /// <summary>Crashes the process if the specified fault point is armed.</summary>
     public static void Hit(string point) => FaultPoints.Hit(point);
 
     /// <summary>Crashes the process if the fault point for the specified event is armed. Call this method after the event is persisted.</summary>
-    public static void HitAfter(object happened)
+    public static void HitAfter(object evt)
     {
-        if (FaultPoints.IsArmed && After.TryGetValue(happened.GetType(), out var point))
+        if (FaultPoints.IsArmed && PointsAfterEvent.TryGetValue(evt.GetType(), out var point))
         {
             FaultPoints.Hit(point);
         }

@@ -19,24 +19,24 @@ internal static class ChannelIds
     private const int SaltRandomSize = 12;
 
     /// <summary>Computes the ID of the channel with the specified terms. Validate the terms with <see cref="AreWellFormed"/> first.</summary>
-    public static byte[] Of(ChannelTerms terms)
+    public static byte[] Compute(ChannelTerms terms)
     {
         var id = new byte[Size];
         Write(terms, id);
         return id;
     }
 
-    /// <summary>Computes a channel ID like <see cref="Of"/> and writes it to a 32-byte buffer.</summary>
+    /// <summary>Computes a channel ID like <see cref="Compute"/> and writes it to a 32-byte buffer.</summary>
     public static void Write(ChannelTerms terms, Span<byte> id)
     {
         Span<byte> encoded = stackalloc byte[7 * 32];
         encoded.Clear();
-        Address(terms.Payer.Span, encoded);
-        Address(terms.Payee.Span, encoded[32..]);
-        Address(terms.Token.Span, encoded[64..]);
+        WriteAddress(terms.Payer.Span, encoded);
+        WriteAddress(terms.Payee.Span, encoded[32..]);
+        WriteAddress(terms.Token.Span, encoded[64..]);
         terms.Salt.Span.CopyTo(encoded[96..]);
-        Address(terms.AuthorizedSigner.Span, encoded[128..]);
-        Address(terms.Escrow.Span, encoded[160..]);
+        WriteAddress(terms.AuthorizedSigner.Span, encoded[128..]);
+        WriteAddress(terms.Escrow.Span, encoded[160..]);
         BinaryPrimitives.WriteUInt64BigEndian(encoded[216..], terms.ChainId);
         Keccak256.Hash(encoded, id);
     }
@@ -47,7 +47,7 @@ internal static class ChannelIds
     /// </summary>
     /// <param name="key">The payee and currency of the channel.</param>
     /// <param name="random">At least 12 random bytes. Only the first 12 are used.</param>
-    public static byte[] SaltOf(ChannelKey key, ReadOnlySpan<byte> random)
+    public static byte[] CreateSalt(ChannelKey key, ReadOnlySpan<byte> random)
     {
         var start = random[..SaltRandomSize];
         return
@@ -57,8 +57,8 @@ internal static class ChannelIds
         ];
     }
 
-    /// <summary>Returns whether the salt of a well-formed channel was created by <see cref="SaltOf"/> for the specified channel key.</summary>
-    public static bool IsMadeFor(ChannelKey key, ChannelTerms terms) => terms.Salt.Span.SequenceEqual(SaltOf(key, terms.Salt.Span));
+    /// <summary>Returns whether the salt of a well-formed channel was created by <see cref="CreateSalt"/> for the specified channel key.</summary>
+    public static bool IsSaltForKey(ChannelKey key, ChannelTerms terms) => terms.Salt.Span.SequenceEqual(CreateSalt(key, terms.Salt.Span));
 
     /// <summary>Returns whether each address in the terms is 20 bytes, the salt is 32 bytes, and the domain is a defined value.</summary>
     public static bool AreWellFormed(ChannelTerms terms) =>
@@ -75,17 +75,17 @@ internal static class ChannelIds
     public static byte[] ToBytes(ChannelId id) => Convert.FromHexString(id.Value.AsSpan(2));
 
     /// <summary>Returns whether a string is a valid channel ID: <c>0x</c> followed by 64 lowercase hex digits.</summary>
-    public static bool IsText(string id) =>
+    public static bool IsValidId(string id) =>
         id.Length == 2 + (2 * Size) && id.StartsWith("0x", StringComparison.Ordinal) && !id.AsSpan(2).ContainsAnyExcept("0123456789abcdef");
 
     /// <summary>Returns the ID of a payer that is identified only by its on-chain address: <c>eip155:{chainId}:{0x…}</c>, in lowercase.</summary>
-    public static PayerId PayerOf(ulong chainId, ReadOnlySpan<byte> address) => new($"eip155:{chainId}:{Hex.Encode(address)}");
+    public static PayerId GetPayerId(ulong chainId, ReadOnlySpan<byte> address) => new($"eip155:{chainId}:{Hex.Encode(address)}");
 
     /// <summary>
     /// Returns the address that must sign a channel's vouchers: the authorized signer, or the payer if the authorized signer is the zero address.
     /// </summary>
-    public static ReadOnlySpan<byte> SignerOf(ChannelTerms terms) =>
+    public static ReadOnlySpan<byte> GetSigner(ChannelTerms terms) =>
         terms.AuthorizedSigner.Span.ContainsAnyExcept((byte)0) ? terms.AuthorizedSigner.Span : terms.Payer.Span;
 
-    private static void Address(ReadOnlySpan<byte> address, Span<byte> word) => address.CopyTo(word[12..]);
+    private static void WriteAddress(ReadOnlySpan<byte> address, Span<byte> word) => address.CopyTo(word[12..]);
 }

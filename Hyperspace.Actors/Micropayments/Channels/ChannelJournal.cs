@@ -51,7 +51,7 @@ internal static class ChannelJournal
                 e => new() { ChannelId = e.ChannelId.Value, OwedMicro = e.OwedMicro },
                 m => new(new(m.ChannelId), m.OwedMicro)
             )
-            .Map<ChannelListEvents.CreditLimited, Journal.CreditLimited>(
+            .Map<ChannelListEvents.CreditLimitSet, Journal.CreditLimited>(
                 "credit-limited:1",
                 e =>
                     e.LimitMicro is { } limit
@@ -64,7 +64,7 @@ internal static class ChannelJournal
                         : new() { Counterparty = e.Counterparty, Currency = e.Currency.Code },
                 m => new(m.Counterparty, Currency.Parse(m.Currency), m.HasLimitMicro ? m.LimitMicro : null)
             )
-            .Map<ChannelListEvents.MoneyMoved, Journal.MoneyMoved>(
+            .Map<ChannelListEvents.ExternalPaymentRecorded, Journal.MoneyMoved>(
                 "money-moved:1",
                 e =>
                     new()
@@ -76,11 +76,11 @@ internal static class ChannelJournal
                         Reference = e.Reference ?? "",
                         Memo = e.Memo ?? "",
                     },
-                m => new(m.Counterparty, new Amount(m.AmountMicro, Currency.Parse(m.Currency)), m.Received, OrNull(m.Reference), OrNull(m.Memo))
+                m => new(m.Counterparty, new Amount(m.AmountMicro, Currency.Parse(m.Currency)), m.Received, NullIfEmpty(m.Reference), NullIfEmpty(m.Memo))
             );
 
     /// <summary>Returns null for an empty string, because protobuf represents a missing string as empty.</summary>
-    public static string? OrNull(string text) => text.Length > 0 ? text : null;
+    public static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
 }
 
 /// <summary>An ordered group of channel events that are persisted in a single write.</summary>

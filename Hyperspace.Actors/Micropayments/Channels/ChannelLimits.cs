@@ -9,13 +9,13 @@ internal static class ChannelLimits
     public const int MaxChannels = 10_000;
 
     /// <summary>The maximum number of open channels per payer. A payer needs one per currency, plus extra channels while exhausted ones are closing.</summary>
-    public const int MaxPerPayer = 16;
+    public const int MaxChannelsPerPayer = 16;
 
     /// <summary>The maximum length of a request ID, in characters.</summary>
-    public const int MaxRequestId = 128;
+    public const int MaxRequestIdLength = 128;
 
     /// <summary>The maximum length of a payment memo, in characters.</summary>
-    public const int MaxMemo = 256;
+    public const int MaxMemoLength = 256;
 
     /// <summary>The maximum number of payments per channel that can queue behind in-flight vouchers. Further payments fail with RATE_LIMITED.</summary>
     public const int MaxWaiting = 4096;
@@ -52,7 +52,7 @@ internal static class ChannelLimits
     public const int SnapshotEvery = 500;
 
     /// <summary>The delay before retrying a close that is not yet final on chain.</summary>
-    public static readonly TimeSpan RetryClose = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan CloseRetryDelay = TimeSpan.FromSeconds(15);
 
     /// <summary>The timeout for chain queries.</summary>
     public static readonly TimeSpan ChainTimeout = TimeSpan.FromSeconds(10);
@@ -62,19 +62,19 @@ internal static class ChannelLimits
 }
 
 /// <summary>The timeouts and retry delays that a payer uses.</summary>
-internal sealed record PayerTimes
+internal sealed record PayerTimeouts
 {
     /// <summary>The maximum time that a payment can wait in the queue before it is rejected.</summary>
-    public TimeSpan MaxWait { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan QueueTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The time to wait for a stream to end before querying the payee. This value is longer than the maximum stream duration.</summary>
-    public TimeSpan MaxStream { get; init; } = TimeSpan.FromMinutes(11);
+    public TimeSpan StreamTimeout { get; init; } = TimeSpan.FromMinutes(11);
 
     /// <summary>The time to wait for the outcome of an in-flight voucher before querying the payee.</summary>
-    public TimeSpan MaxFlight { get; init; } = TimeSpan.FromSeconds(15);
+    public TimeSpan InFlightTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>The timeout for channel.open and channel.status calls.</summary>
-    public TimeSpan CallDeadline { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The delay before the first retry of a request to the payee. The delay doubles with each retry, up to <see cref="MaxBackoff"/>.</summary>
     public TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(250);

@@ -10,12 +10,12 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Credit without an escrow. The amount that this peer owes a payer is read from its own channel to that payer and netted.</content>
 internal sealed partial class ChannelListActor
 {
-    private void CommandsOfCredit()
+    private void RegisterCreditHandlers()
     {
-        Command<Owed>(owed => Answer(_state.Decide(owed.Admit, _limitMicro, owed.Micro), owed.Admit.ChannelId.Value));
-        Command<CreditCommands.Get>(get => Tell(get.Counterparty));
-        Command<CreditCommands.GetAvailable>(get => RoomAsync(_state, get).PipeTo(Sender, Self, failure: Silent));
-        Command<CreditCommands.SetLimit>(set => Commit(_state.Decide(set), () => Tell(set.Counterparty)));
+        Command<AmountOwedLoaded>(owed => CommitAndReply(_state.Decide(owed.Admit, _limitMicro, owed.Micro), owed.Admit.ChannelId.Value));
+        Command<CreditCommands.Get>(get => ReplyWithCredits(get.Counterparty));
+        Command<CreditCommands.GetAvailable>(get => GetAvailableCreditAsync(_state, get).PipeTo(Sender, Self, failure: ToTimeoutRefusal));
+        Command<CreditCommands.SetLimit>(set => Commit(_state.Decide(set), () => ReplyWithCredits(set.Counterparty)));
         Command<CreditCommands.RecordPayment>(record =>
         {
             var (moved, refusal) = _state.Decide(record);
@@ -25,54 +25,54 @@ internal sealed partial class ChannelListActor
             }
             else
             {
-                Commit(moved, () => Tell(record.Counterparty));
+                Commit(moved, () => ReplyWithCredits(record.Counterparty));
             }
         });
     }
 
-    private static Refusal Silent(Exception e) => new(ErrorCodes.Timeout, $"A channel did not respond: {e.Message} Try again.");
+    private static Refusal ToTimeoutRefusal(Exception e) => new(ErrorCodes.Timeout, $"A channel did not respond: {e.Message} Try again.");
 
     private void Admit(ChannelListCommands.AdmitPayee admit)
     {
         if (admit.Deposit.IsZero)
         {
-            Answer(_state.Decide(admit, _limitMicro), admit.ChannelId.Value);
+            CommitAndReply(_state.Decide(admit, _limitMicro), admit.ChannelId.Value);
         }
         else
         {
-            OwedAsync(_state, admit.PayerPeerId, admit.Deposit.Currency)
-                .PipeTo(Self, Sender, success: micro => new Owed(admit, micro), failure: _ => new Owed(admit, 0));
+            GetAmountOwedAsync(_state, admit.PayerPeerId, admit.Deposit.Currency)
+                .PipeTo(Self, Sender, success: micro => new AmountOwedLoaded(admit, micro), failure: _ => new AmountOwedLoaded(admit, 0));
         }
     }
 
-    private void Tell(string counterparty) => CreditsAsync(_state, counterparty).PipeTo(Sender, Self, failure: Silent);
+    private void ReplyWithCredits(string counterparty) => GetCreditsAsync(_state, counterparty).PipeTo(Sender, Self, failure: ToTimeoutRefusal);
 
-    private async Task<object> RoomAsync(ChannelListState state, CreditCommands.GetAvailable get)
+    private async Task<object> GetAvailableCreditAsync(ChannelListState state, CreditCommands.GetAvailable get)
     {
-        var room = state.RoomOf(get.PayerPeerId, get.Currency, _limitMicro, await OwedAsync(state, get.PayerPeerId, get.Currency));
-        return new AvailableCredit(room.LimitMicro, (ulong)Int128.Min(room.LeftMicro, Amount.MaxMicroUnits));
+        var room = state.GetNetCredit(get.PayerPeerId, get.Currency, _limitMicro, await GetAmountOwedAsync(state, get.PayerPeerId, get.Currency));
+        return new AvailableCredit(room.LimitMicro, (ulong)Int128.Min(room.AvailableMicro, Amount.MaxMicroUnits));
     }
 
-    private async Task<object> CreditsAsync(ChannelListState state, string counterparty)
+    private async Task<object> GetCreditsAsync(ChannelListState state, string counterparty)
     {
-        var open = await AskEach<PayeeChannelView>(
+        var open = await QueryAllAsync<PayeeChannelView>(
             _registry.Get<ActorKeys.PayeeChannels>(),
-            state.OpenOf(counterparty).Select(id => new PayeeChannelCommands.Get(id, null))
+            state.GetOpenChannels(counterparty).Select(id => new PayeeChannelCommands.Get(id, null))
         );
         var credits = new List<CreditView>();
-        foreach (var currency in state.CurrenciesOf(counterparty))
+        foreach (var currency in state.GetCurrencies(counterparty))
         {
-            var room = state.RoomOf(counterparty, currency, _limitMicro, await OwedAsync(state, counterparty, currency));
-            var promised = open.Where(c => !c.OnChain && c.Deposit.Currency == currency)
+            var room = state.GetNetCredit(counterparty, currency, _limitMicro, await GetAmountOwedAsync(state, counterparty, currency));
+            var unspentDeposits = open.Where(c => !c.OnChain && c.Deposit.Currency == currency)
                 .Aggregate((Int128)0, (sum, c) => sum + (c.Deposit - c.Spent).MicroUnits);
-            var credit = new NetCredit(room.LimitMicro, room.PositionMicro - promised);
+            var credit = new NetCredit(room.LimitMicro, room.PositionMicro - unspentDeposits);
             credits.Add(
                 new CreditView(
                     counterparty,
                     Units(credit.LimitMicro),
                     Units(credit.UsedMicro),
-                    Units(credit.LeftMicro),
-                    Units(promised),
+                    Units(credit.AvailableMicro),
+                    Units(unspentDeposits),
                     Units(credit.PositionMicro)
                 )
             );
@@ -84,7 +84,7 @@ internal sealed partial class ChannelListActor
     }
 
     /// <summary>Returns the amount that this peer owes a payer over credit channels, in micro-units.</summary>
-    private async Task<ulong> OwedAsync(ChannelListState state, string payer, Currency currency)
+    private async Task<ulong> GetAmountOwedAsync(ChannelListState state, string payer, Currency currency)
     {
         var key = new ChannelKey(payer, currency);
         return
@@ -96,5 +96,5 @@ internal sealed partial class ChannelListActor
     }
 
     /// <summary>A pending channel admission, together with the amount that this peer owes the channel's payer.</summary>
-    private sealed record Owed(ChannelListCommands.AdmitPayee Admit, ulong Micro);
+    private sealed record AmountOwedLoaded(ChannelListCommands.AdmitPayee Admit, ulong Micro);
 }

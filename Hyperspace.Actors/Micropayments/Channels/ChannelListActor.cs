@@ -19,7 +19,7 @@ internal sealed partial class ChannelListActor : JournaledActor
     /// <summary>The entity ID of the single channel list.</summary>
     public const string EntityId = "channels";
 
-    private const int ChannelsAskedAtOnce = 64;
+    private const int MaxConcurrentQueries = 64;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ulong _limitMicro;
 
@@ -34,11 +34,11 @@ internal sealed partial class ChannelListActor : JournaledActor
         Recover<ChannelListEvents.PayerListed>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.PayeeAdmitted>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.PayeeReleased>(e => _state = _state.Apply(e));
-        Recover<ChannelListEvents.CreditLimited>(e => _state = _state.Apply(e));
-        Recover<ChannelListEvents.MoneyMoved>(e => _state = _state.Apply(e));
-        Command<ChannelListCommands.AddPayer>(list => Answer(_state.Decide(list), list.ChannelKey.ToString()));
+        Recover<ChannelListEvents.CreditLimitSet>(e => _state = _state.Apply(e));
+        Recover<ChannelListEvents.ExternalPaymentRecorded>(e => _state = _state.Apply(e));
+        Command<ChannelListCommands.AddPayer>(list => CommitAndReply(_state.Decide(list), list.ChannelKey.ToString()));
         Command<ChannelListCommands.AdmitPayee>(Admit);
-        Command<ChannelListCommands.ReleasePayee>(release => Answer((_state.Decide(release), null), release.ChannelId.Value));
+        Command<ChannelListCommands.ReleasePayee>(release => CommitAndReply((_state.Decide(release), null), release.ChannelId.Value));
         Command<ChannelListCommands.AdmitRefund>(admit =>
             Sender.Tell(
                 _refunds.Allows(admit.PayerId, time.GetUtcNow())
@@ -50,17 +50,17 @@ internal sealed partial class ChannelListActor : JournaledActor
                     )
             )
         );
-        Command<ChannelListCommands.GetByPayer>(get => Sender.Tell(new ChannelsOfPayer([.. _state.Of(get.PayerPeerId, get.Currency)])));
+        Command<ChannelListCommands.GetByPayer>(get => Sender.Tell(new ChannelsOfPayer([.. _state.GetChannels(get.PayerPeerId, get.Currency)])));
         Command<GetChannelTotals>(_ =>
-            Totals(_state).PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A channel did not respond: {e.Message} Try again."))
+            GetTotalsAsync(_state).PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A channel did not respond: {e.Message} Try again."))
         );
-        CommandsOfCredit();
+        RegisterCreditHandlers();
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
     protected override object WriteFailedReply => JournalRefusals.Payments;
 
-    private void Answer((object? Event, Refusal? Refusal) decision, string channel)
+    private void CommitAndReply((object? Event, Refusal? Refusal) decision, string channel)
     {
         if (decision.Refusal is { } refusal)
         {
@@ -72,28 +72,28 @@ internal sealed partial class ChannelListActor : JournaledActor
         }
     }
 
-    private void Commit(object? happened, Action then)
+    private void Commit(object? evt, Action then)
     {
-        if (happened is null)
+        if (evt is null)
         {
             then();
             return;
         }
 
-        Persist(happened, written =>
+        Persist(evt, written =>
         {
             _state = _state.Apply(written);
             then();
         });
     }
 
-    private async Task<ChannelTotals> Totals(ChannelListState state)
+    private async Task<ChannelTotals> GetTotalsAsync(ChannelListState state)
     {
-        var paying = await AskEach<PayerChannelHistory>(
+        var paying = await QueryAllAsync<PayerChannelHistory>(
             _registry.Get<ActorKeys.PayerChannels>(),
             state.PayerKeys.Select(key => new PayerChannelCommands.GetHistory(key))
         );
-        var receiving = await AskEach<PayeeChannelView>(
+        var receiving = await QueryAllAsync<PayeeChannelView>(
             _registry.Get<ActorKeys.PayeeChannels>(),
             state.PayeeIds.Select(id => new PayeeChannelCommands.Get(id, null))
         );
@@ -103,13 +103,13 @@ internal sealed partial class ChannelListActor : JournaledActor
     /// <summary>
     /// Queries channels in batches and returns their views. A channel that was listed but never opened replies with a refusal and is skipped.
     /// </summary>
-    private static async Task<IReadOnlyList<TView>> AskEach<TView>(IActorRef region, IEnumerable<object> questions)
+    private static async Task<IReadOnlyList<TView>> QueryAllAsync<TView>(IActorRef region, IEnumerable<object> queries)
     {
         var views = new List<TView>();
-        foreach (var some in questions.Chunk(ChannelsAskedAtOnce))
+        foreach (var batch in queries.Chunk(MaxConcurrentQueries))
         {
-            var answers = await Task.WhenAll(some.Select(question => region.AskEntityAsync(question, ChannelLimits.AskTimeout)));
-            views.AddRange(answers.OfType<TView>());
+            var replies = await Task.WhenAll(batch.Select(query => region.AskEntityAsync(query, ChannelLimits.AskTimeout)));
+            views.AddRange(replies.OfType<TView>());
         }
 
         return views;

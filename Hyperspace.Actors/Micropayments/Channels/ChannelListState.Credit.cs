@@ -9,41 +9,41 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed partial record ChannelListState
 {
     /// <summary>The maximum length of a payment reference, in characters.</summary>
-    public const int MaxReference = 128;
+    public const int MaxReferenceLength = 128;
 
     private ImmutableDictionary<(string Peer, Currency Currency), ulong> Limits { get; init; } = ImmutableDictionary<(string, Currency), ulong>.Empty;
 
     /// <summary>The net amount that each counterparty has paid outside channels: payments received from it minus payments made to it.</summary>
     private ImmutableDictionary<(string Peer, Currency Currency), long> Settled { get; init; } = ImmutableDictionary<(string, Currency), long>.Empty;
 
-    private ImmutableDictionary<(string Peer, string Reference), ChannelListEvents.MoneyMoved> References { get; init; } =
-        ImmutableDictionary<(string, string), ChannelListEvents.MoneyMoved>.Empty;
+    private ImmutableDictionary<(string Peer, string Reference), ChannelListEvents.ExternalPaymentRecorded> References { get; init; } =
+        ImmutableDictionary<(string, string), ChannelListEvents.ExternalPaymentRecorded>.Empty;
 
     /// <summary>
     /// Returns a payer's credit, counting the full deposits of its open channels as owed. The remaining credit is available for new deposits.
     /// </summary>
     /// <param name="payer">The payer's peer ID.</param>
     /// <param name="currency">The currency of the credit.</param>
-    /// <param name="usualLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>
+    /// <param name="defaultLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>
     /// <param name="owedMicro">The amount that this peer owes the payer over credit channels, in micro-units.</param>
-    public NetCredit RoomOf(string payer, Currency currency, ulong usualLimitMicro, ulong owedMicro) =>
+    public NetCredit GetNetCredit(string payer, Currency currency, ulong defaultLimitMicro, ulong owedMicro) =>
         new(
-            Limits.GetValueOrDefault((payer, currency), usualLimitMicro),
+            Limits.GetValueOrDefault((payer, currency), defaultLimitMicro),
             (Int128)Credit.GetValueOrDefault((payer, currency)).CreditMicro - owedMicro - Settled.GetValueOrDefault((payer, currency))
         );
 
     /// <summary>Returns the open channels from a payer to this peer.</summary>
-    public IEnumerable<ChannelId> OpenOf(string payer) => Payees.Where(known => known.Value.IsOpen && known.Value.Payer == payer).Select(known => known.Key);
+    public IEnumerable<ChannelId> GetOpenChannels(string payer) => Payees.Where(known => known.Value.IsOpen && known.Value.Payer == payer).Select(known => known.Key);
 
     /// <summary>Returns all current and past channels from a payer to this peer in a currency, with open channels first.</summary>
-    public IEnumerable<ChannelId> Of(string payer, Currency currency) =>
+    public IEnumerable<ChannelId> GetChannels(string payer, Currency currency) =>
         Payees
             .Where(known => known.Value.Payer == payer && known.Value.Credit.Currency == currency)
             .OrderByDescending(known => known.Value.IsOpen)
             .Select(known => known.Key);
 
     /// <summary>Returns the currencies in which this peer has channels, limits or payments with a counterparty. USDC is always included.</summary>
-    public IReadOnlyList<Currency> CurrenciesOf(string counterparty) =>
+    public IReadOnlyList<Currency> GetCurrencies(string counterparty) =>
         [
             .. Credit
                 .Keys.Where(key => key.Payer == counterparty)
@@ -56,23 +56,23 @@ internal sealed partial record ChannelListState
         ];
 
     /// <summary>Returns the event that sets a credit limit, or null if the limit is unchanged.</summary>
-    public ChannelListEvents.CreditLimited? Decide(CreditCommands.SetLimit set) =>
+    public ChannelListEvents.CreditLimitSet? Decide(CreditCommands.SetLimit set) =>
         (Limits.TryGetValue((set.Counterparty, set.Currency), out var limit) ? limit : (ulong?)null) == set.Limit?.MicroUnits
             ? null
-            : new ChannelListEvents.CreditLimited(set.Counterparty, set.Currency, set.Limit?.MicroUnits);
+            : new ChannelListEvents.CreditLimitSet(set.Counterparty, set.Currency, set.Limit?.MicroUnits);
 
     /// <summary>
     /// Validates a payment made outside channels and returns the event to persist or a refusal. Both are null if the payment was already recorded.
     /// </summary>
-    public (ChannelListEvents.MoneyMoved? Event, Refusal? Refusal) Decide(CreditCommands.RecordPayment record)
+    public (ChannelListEvents.ExternalPaymentRecorded? Event, Refusal? Refusal) Decide(CreditCommands.RecordPayment record)
     {
-        var moved = new ChannelListEvents.MoneyMoved(record.Counterparty, record.Amount, record.IsReceived, record.Reference, record.Memo);
+        var moved = new ChannelListEvents.ExternalPaymentRecorded(record.Counterparty, record.Amount, record.IsReceived, record.Reference, record.Memo);
         return record switch
         {
             _ when record.Amount.IsZero => (null, new Refusal(ErrorCodes.InvalidAmount, "The payment amount must be greater than zero.")),
-            { Reference.Length: 0 or > MaxReference } or { Memo.Length: > ChannelLimits.MaxMemo } => (
+            { Reference.Length: 0 or > MaxReferenceLength } or { Memo.Length: > ChannelLimits.MaxMemoLength } => (
                 null,
-                new Refusal(ErrorCodes.InvalidParams, $"The reference must be 1 to {MaxReference} characters long, and the memo at most {ChannelLimits.MaxMemo} characters.")
+                new Refusal(ErrorCodes.InvalidParams, $"The reference must be 1 to {MaxReferenceLength} characters long, and the memo at most {ChannelLimits.MaxMemoLength} characters.")
             ),
             { Reference: { } reference } when References.TryGetValue((record.Counterparty, reference), out var before) => (before.Amount, before.IsReceived)
             == (record.Amount, record.IsReceived)
@@ -93,7 +93,7 @@ internal sealed partial record ChannelListState
         };
     }
 
-    private ChannelListState Moved(ChannelListEvents.MoneyMoved moved)
+    private ChannelListState ApplyExternalPayment(ChannelListEvents.ExternalPaymentRecorded moved)
     {
         var key = (moved.Counterparty, moved.Amount.Currency);
         return this with

@@ -20,7 +20,7 @@ internal static class ChannelListEvents
     public sealed record PayeeReleased(ChannelId ChannelId, ulong OwedMicro);
 
     /// <summary>A counterparty's credit limit was set. A null limit restores this peer's default limit.</summary>
-    public sealed record CreditLimited(string Counterparty, Currency Currency, ulong? LimitMicro);
+    public sealed record CreditLimitSet(string Counterparty, Currency Currency, ulong? LimitMicro);
 
     /// <summary>A payment was received or made outside payment channels.</summary>
     /// <param name="Counterparty">The sender or recipient of the payment.</param>
@@ -28,7 +28,7 @@ internal static class ChannelListEvents
     /// <param name="IsReceived">Whether this peer received the payment, as opposed to making it.</param>
     /// <param name="Reference">A reference that identifies the payment, or null if there is none.</param>
     /// <param name="Memo">The purpose of the payment.</param>
-    public sealed record MoneyMoved(string Counterparty, Amount Amount, bool IsReceived, string? Reference, string? Memo);
+    public sealed record ExternalPaymentRecorded(string Counterparty, Amount Amount, bool IsReceived, string? Reference, string? Memo);
 }
 
 /// <summary>
@@ -66,27 +66,27 @@ internal sealed partial record ChannelListState
     /// credit limit. Returns the event to persist, a refusal, or neither if nothing changes.
     /// </summary>
     /// <param name="admit">The channel to admit.</param>
-    /// <param name="usualLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>
+    /// <param name="defaultLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>
     /// <param name="owedMicro">The amount that this peer owes the payer over credit channels, in micro-units.</param>
-    public (object? Event, Refusal? Refusal) Decide(ChannelListCommands.AdmitPayee admit, ulong usualLimitMicro, ulong owedMicro = 0)
+    public (object? Event, Refusal? Refusal) Decide(ChannelListCommands.AdmitPayee admit, ulong defaultLimitMicro, ulong owedMicro = 0)
     {
         var (_, open) = Credit.GetValueOrDefault((admit.PayerPeerId, admit.Deposit.Currency));
         var known = Payees.TryGetValue(admit.ChannelId, out var before);
-        var credit = RoomOf(admit.PayerPeerId, admit.Deposit.Currency, usualLimitMicro, owedMicro);
+        var credit = GetNetCredit(admit.PayerPeerId, admit.Deposit.Currency, defaultLimitMicro, owedMicro);
         var room = new NetCredit(credit.LimitMicro, credit.PositionMicro - (known ? before.Credit.MicroUnits : 0));
         return admit switch
         {
             _ when known && before.Payer != admit.PayerPeerId => (null, Refuse("The channel belongs to a different payer.")),
             _ when known && admit.Deposit.MicroUnits <= before.Credit.MicroUnits => (null, null),
             _ when !known && Payees.Count >= ChannelLimits.MaxChannels => (null, Refuse("This peer has reached its channel limit. Use another provider.")),
-            _ when !known && open >= ChannelLimits.MaxPerPayer => (
+            _ when !known && open >= ChannelLimits.MaxChannelsPerPayer => (
                 null,
                 Refuse($"The payer already has {open} open channels to this peer, which is the maximum. Use one of the open channels.")
             ),
             { Deposit.IsZero: false } when !room.Covers(admit.Deposit.MicroUnits) => (
                 null,
                 Refuse(
-                    $"Insufficient credit: {new Amount((ulong)room.LeftMicro, admit.Deposit.Currency)} of the payer's "
+                    $"Insufficient credit: {new Amount((ulong)room.AvailableMicro, admit.Deposit.Currency)} of the payer's "
                         + $"{new Amount(room.LimitMicro, admit.Deposit.Currency)} limit is available for this channel. "
                         + $"Use an open channel, or settle first."
                 )
@@ -101,30 +101,30 @@ internal sealed partial record ChannelListState
             ? new ChannelListEvents.PayeeReleased(release.ChannelId, Math.Min(release.OwedMicro, known.Credit.MicroUnits))
             : null;
 
-    public ChannelListState Apply(object happened)
+    public ChannelListState Apply(object evt)
     {
-        switch (happened)
+        switch (evt)
         {
             case ChannelListEvents.PayerListed e:
                 return this with { PayerKeys = PayerKeys.Add(e.ChannelKey) };
             case ChannelListEvents.PayeeAdmitted e:
-                return With(e.ChannelId, e.PayerPeerId, e.Deposit, isOpen: true);
+                return WithPayeeChannel(e.ChannelId, e.PayerPeerId, e.Deposit, isOpen: true);
             case ChannelListEvents.PayeeReleased e:
                 var (payer, credit, _) = Payees[e.ChannelId];
-                return With(e.ChannelId, payer, new Amount(e.OwedMicro, credit.Currency), isOpen: false);
-            case ChannelListEvents.CreditLimited e:
+                return WithPayeeChannel(e.ChannelId, payer, new Amount(e.OwedMicro, credit.Currency), isOpen: false);
+            case ChannelListEvents.CreditLimitSet e:
                 return this with
                 {
                     Limits = e.LimitMicro is { } limit ? Limits.SetItem((e.Counterparty, e.Currency), limit) : Limits.Remove((e.Counterparty, e.Currency)),
                 };
-            case ChannelListEvents.MoneyMoved e:
-                return Moved(e);
+            case ChannelListEvents.ExternalPaymentRecorded e:
+                return ApplyExternalPayment(e);
             default:
-                throw new ArgumentException($"Unexpected event {happened.GetType().Name} for the channel list.", nameof(happened));
+                throw new ArgumentException($"Unexpected event {evt.GetType().Name} for the channel list.", nameof(evt));
         }
     }
 
-    private ChannelListState With(ChannelId channelId, string payer, Amount credit, bool isOpen)
+    private ChannelListState WithPayeeChannel(ChannelId channelId, string payer, Amount credit, bool isOpen)
     {
         var (takenMicro, open) = Credit.GetValueOrDefault((payer, credit.Currency));
         var before = Payees.GetValueOrDefault(channelId);

@@ -13,7 +13,7 @@ internal sealed partial class ChannelRpc
     private async Task<IMessage> TermsAsync(ChannelTermsQuery query, PayerId caller, CancellationToken cancellationToken)
     {
         if (
-            terms.FirstOrDefault(own => (query.ChainId == 0 || own.ChainId == query.ChainId) && (query.Currency.Length == 0 || own.Currency == query.Currency))
+            terms.FirstOrDefault(offered => (query.ChainId == 0 || offered.ChainId == query.ChainId) && (query.Currency.Length == 0 || offered.Currency == query.Currency))
             is not { } found
         )
         {
@@ -26,14 +26,14 @@ internal sealed partial class ChannelRpc
 
         var currency = Currency.Parse(found.Currency);
         var reply = new ChannelTermsReply { Terms = found, Binding = identity.Binding };
-        if (query.Channels is { } asked)
+        if (query.Channels is { } channelsQuery)
         {
-            await AddChannelsAsync(reply, asked, caller, currency, cancellationToken).ConfigureAwait(false);
+            await AddChannelsAsync(reply, channelsQuery, caller, currency, cancellationToken).ConfigureAwait(false);
         }
 
         reply.Credit = await AskAsync(channels, new CreditCommands.GetAvailable(caller.Value, currency), cancellationToken).ConfigureAwait(false) is AvailableCredit room
             ? new PeerCredit { LimitMicro = room.LimitMicro, RoomMicro = room.AvailableMicro }
-            : throw NoAnswer();
+            : throw ChannelListUnavailable();
         return reply;
     }
 
@@ -41,9 +41,9 @@ internal sealed partial class ChannelRpc
     /// Adds the request statuses and channels that may be missing from the payer's journal. Requests are resolved first, so that the reported channel balances
     /// include their cost.
     /// </summary>
-    private async Task AddChannelsAsync(ChannelTermsReply reply, ChannelsQuery asked, PayerId caller, Currency currency, CancellationToken cancellationToken)
+    private async Task AddChannelsAsync(ChannelTermsReply reply, ChannelsQuery channelsQuery, PayerId caller, Currency currency, CancellationToken cancellationToken)
     {
-        foreach (var request in asked.Requests.Take(ChannelLimits.MaxRequestsQueried))
+        foreach (var request in channelsQuery.Requests.Take(ChannelLimits.MaxRequestsQueried))
         {
             if (await FindStatusAsync(request, caller, cancellationToken).ConfigureAwait(false) is not ChannelStanding standing)
             {
@@ -56,30 +56,30 @@ internal sealed partial class ChannelRpc
 
         if (
             await AskAsync(channels, new ChannelListCommands.GetByPayer(caller.Value, currency), cancellationToken).ConfigureAwait(false)
-            is not ChannelsOfPayer own
+            is not ChannelsOfPayer payerChannels
         )
         {
-            throw NoAnswer();
+            throw ChannelListUnavailable();
         }
 
-        var closed = asked.Closed.Where(id => id.Length == ChannelIds.Size).Select(id => ChannelIds.ToId(id.Span)).ToHashSet();
-        foreach (var id in own.ChannelIds.Where(id => !closed.Contains(id)).Take(ChannelLimits.MaxChannelsReported))
+        var closed = channelsQuery.Closed.Where(id => id.Length == ChannelIds.Size).Select(id => ChannelIds.ToId(id.Span)).ToHashSet();
+        foreach (var id in payerChannels.ChannelIds.Where(id => !closed.Contains(id)).Take(ChannelLimits.MaxChannelsReported))
         {
             if (await AskAsync(new PayeeChannelCommands.Get(id, null), cancellationToken).ConfigureAwait(false) is PayeeChannelView view)
             {
-                reply.Channels.Add(await ProveAsync(view, cancellationToken).ConfigureAwait(false));
+                reply.Channels.Add(await GetProvenChannelAsync(view, cancellationToken).ConfigureAwait(false));
             }
         }
     }
 
     /// <summary>Returns a channel's terms and status, including the payer's highest voucher as proof of the amount paid.</summary>
-    private async Task<ProvenChannel> ProveAsync(PayeeChannelView view, CancellationToken cancellationToken)
+    private async Task<ProvenChannel> GetProvenChannelAsync(PayeeChannelView view, CancellationToken cancellationToken)
     {
-        var standing = Standing(view);
+        var standing = ToStanding(view);
         var highest = await AskAsync(new PayeeChannelCommands.GetHighestVoucher(view.ChannelId), cancellationToken).ConfigureAwait(false) as HighestVoucher;
         standing.Highest = highest?.Voucher;
         return new ProvenChannel { Terms = highest?.Terms, Standing = standing };
     }
 
-    private static RpcException NoAnswer() => new(RpcStatus.Unavailable, "The channel list did not respond. Try again.");
+    private static RpcException ChannelListUnavailable() => new(RpcStatus.Unavailable, "The channel list did not respond. Try again.");
 }

@@ -40,7 +40,7 @@ internal sealed partial class ChannelRpc(
     }
 
     /// <summary>Converts a channel view to the status message that is sent to the payer.</summary>
-    public static ChannelStanding Standing(PayeeChannelView view) =>
+    public static ChannelStanding ToStanding(PayeeChannelView view) =>
         new()
         {
             ChannelId = ByteString.CopyFrom(ChannelIds.ToBytes(view.ChannelId)),
@@ -65,7 +65,7 @@ internal sealed partial class ChannelRpc(
         IRpc rpc,
         string method,
         MessageParser<TRequest> parser,
-        Func<TRequest, PayerId, CancellationToken, Task<IMessage>> answer
+        Func<TRequest, PayerId, CancellationToken, Task<IMessage>> handler
     )
         where TRequest : IMessage<TRequest>
     {
@@ -73,7 +73,7 @@ internal sealed partial class ChannelRpc(
 
         async IAsyncEnumerable<ReadOnlyMemory<byte>> Handle(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
         {
-            yield return (await answer(Parse(parser, call), new PayerId(call.Caller.ToString()), cancellationToken).ConfigureAwait(false)).ToByteArray();
+            yield return (await handler(Parse(parser, call), new PayerId(call.Caller.ToString()), cancellationToken).ConfigureAwait(false)).ToByteArray();
         }
     }
 
@@ -87,11 +87,11 @@ internal sealed partial class ChannelRpc(
             );
         }
 
-        var id = ChannelIds.ToId(ChannelIds.Of(request.Terms));
+        var id = ChannelIds.ToId(ChannelIds.Compute(request.Terms));
         return await AskAsync(new PayeeChannelCommands.Open(id, caller, request.Terms, request.Binding, request.Funded), cancellationToken)
             .ConfigureAwait(false) switch
         {
-            PayeeChannelView view => new OpenChannelReply { Standing = Standing(view) },
+            PayeeChannelView view => new OpenChannelReply { Standing = ToStanding(view) },
             Refusal { Code: ErrorCodes.ChannelRefused } refusal => new OpenChannelReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message },
             var other => throw Unexpected(other),
         };
@@ -99,20 +99,20 @@ internal sealed partial class ChannelRpc(
 
     private async Task<ChannelStanding> StatusAsync(ChannelQuery query, PayerId caller, CancellationToken cancellationToken)
     {
-        var answer = await FindStatusAsync(query, caller, cancellationToken).ConfigureAwait(false);
-        return answer as ChannelStanding ?? throw Unexpected(answer);
+        var result = await FindStatusAsync(query, caller, cancellationToken).ConfigureAwait(false);
+        return result as ChannelStanding ?? throw Unexpected(result);
     }
 
     /// <summary>Returns the channel's <see cref="ChannelStanding"/>, or the channel actor's reply if the query failed.</summary>
     private async Task<object> FindStatusAsync(ChannelQuery query, PayerId caller, CancellationToken cancellationToken)
     {
-        var id = IdOf(query.ChannelId);
-        object question = query.RequestId.Length > 0 ? new PayeeChannelCommands.Resolve(id, caller, query.RequestId) : new PayeeChannelCommands.Get(id, null);
-        return await AskAsync(question, cancellationToken).ConfigureAwait(false) switch
+        var id = ParseChannelId(query.ChannelId);
+        object message = query.RequestId.Length > 0 ? new PayeeChannelCommands.Resolve(id, caller, query.RequestId) : new PayeeChannelCommands.Get(id, null);
+        return await AskAsync(message, cancellationToken).ConfigureAwait(false) switch
         {
-            PayeeChannelView { RequestLost: true } view when refunds && view.PayerPeerId == caller => await GiveBackAsync(view, query, cancellationToken)
+            PayeeChannelView { RequestLost: true } view when refunds && view.PayerPeerId == caller => await RefundLostCallAsync(view, query, cancellationToken)
                 .ConfigureAwait(false),
-            PayeeChannelView view when view.PayerPeerId == caller => (await ProveAsync(view, cancellationToken).ConfigureAwait(false)).Standing,
+            PayeeChannelView view when view.PayerPeerId == caller => (await GetProvenChannelAsync(view, cancellationToken).ConfigureAwait(false)).Standing,
             PayeeChannelView or Refusal { Code: ErrorCodes.ChannelNotFound } => new ChannelStanding { ChannelId = query.ChannelId },
             var other => other,
         };
@@ -121,7 +121,7 @@ internal sealed partial class ChannelRpc(
     /// <summary>
     /// Refunds a paid call that was lost when this peer's process stopped. A payer queries a call only if it has no result, so the call is treated as failed.
     /// </summary>
-    private async Task<ChannelStanding> GiveBackAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
+    private async Task<ChannelStanding> RefundLostCallAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
     {
         var now = new HybridTime((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), 0);
         var record = CallRefunds.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, view.RequestCost, receipt: null, now);
@@ -131,8 +131,8 @@ internal sealed partial class ChannelRpc(
             )
             .ConfigureAwait(false);
         return await AskAsync(new PayeeChannelCommands.Get(view.ChannelId, query.RequestId), cancellationToken).ConfigureAwait(false) is PayeeChannelView after
-            ? Standing(after)
-            : Standing(view);
+            ? ToStanding(after)
+            : ToStanding(view);
     }
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be reported.
@@ -143,7 +143,7 @@ internal sealed partial class ChannelRpc(
             throw new RpcException(RpcStatus.InvalidArgument, "channel.voucher requires a voucher and a valid amount.");
         }
 
-        var id = IdOf(payment.Voucher.ChannelId);
+        var id = ParseChannelId(payment.Voucher.ChannelId);
         if (payment.RequestId.Length == 0)
         {
             return Reply(payment, await AskAsync(new PayeeChannelCommands.AddToBalance(id, caller, payment.Voucher), CancellationToken.None).ConfigureAwait(false));
@@ -169,13 +169,13 @@ internal sealed partial class ChannelRpc(
     }
 
     private async Task<IMessage> TopUpAsync(TopUpChannel request, PayerId caller, CancellationToken cancellationToken) =>
-        Reply(await AskAsync(new PayeeChannelCommands.TopUp(IdOf(request.ChannelId), caller, request.DepositMicro), cancellationToken).ConfigureAwait(false));
+        Reply(await AskAsync(new PayeeChannelCommands.TopUp(ParseChannelId(request.ChannelId), caller, request.DepositMicro), cancellationToken).ConfigureAwait(false));
 
     private async Task<IMessage> CloseAsync(CloseChannel request, PayerId caller, CancellationToken cancellationToken) =>
         request.Voucher is { } final
             ? Reply(
                 await AskAsync(
-                        new PayeeChannelCommands.Close(IdOf(final.ChannelId), caller, final)
+                        new PayeeChannelCommands.Close(ParseChannelId(final.ChannelId), caller, final)
                         {
                             CallRefundsMicro = request.HasCallRefundsMicro ? request.CallRefundsMicro : null,
                         },
@@ -185,8 +185,8 @@ internal sealed partial class ChannelRpc(
             )
             : throw new RpcException(RpcStatus.InvalidArgument, "channel.close requires a final voucher for the amount spent.");
 
-    private static VoucherPaymentReply Reply(VoucherPayment payment, object answer) =>
-        answer switch
+    private static VoucherPaymentReply Reply(VoucherPayment payment, object result) =>
+        result switch
         {
             VoucherAccepted accepted => new VoucherPaymentReply
             {
@@ -202,48 +202,48 @@ internal sealed partial class ChannelRpc(
             {
                 RefusedCode = refused.Code,
                 RefusedMessage = refused.Message,
-                Standing = refused.Channel is { } standing ? Standing(standing) : null,
+                Standing = refused.Channel is { } standing ? ToStanding(standing) : null,
                 RequiredMicro = refused.Required?.MicroUnits ?? 0,
             },
-            _ => throw Unexpected(answer),
+            _ => throw Unexpected(result),
         };
 
-    private static ChannelReply Reply(object answer) =>
-        answer switch
+    private static ChannelReply Reply(object result) =>
+        result switch
         {
-            PayeeChannelView view => new ChannelReply { Standing = Standing(view) },
+            PayeeChannelView view => new ChannelReply { Standing = ToStanding(view) },
             VoucherRefused refused => new ChannelReply
             {
                 RefusedCode = refused.Code,
                 RefusedMessage = refused.Message,
-                Standing = refused.Channel is { } standing ? Standing(standing) : null,
+                Standing = refused.Channel is { } standing ? ToStanding(standing) : null,
             },
             Refusal { Code: ErrorCodes.ChannelRefused or ErrorCodes.ChannelNotFound or ErrorCodes.InvalidAmount } refusal => new ChannelReply
             {
                 RefusedCode = refusal.Code,
                 RefusedMessage = refusal.Message,
             },
-            _ => throw Unexpected(answer),
+            _ => throw Unexpected(result),
         };
 
-    private Task<object> AskAsync(object question, CancellationToken cancellationToken) => AskAsync(payeeChannels, question, cancellationToken);
+    private Task<object> AskAsync(object message, CancellationToken cancellationToken) => AskAsync(payeeChannels, message, cancellationToken);
 
-    private static Task<object> AskAsync(IActorRef actor, object question, CancellationToken cancellationToken) =>
-        actor.AskEntityAsync(question, ChannelLimits.AskTimeout, cancellationToken);
+    private static Task<object> AskAsync(IActorRef actor, object message, CancellationToken cancellationToken) =>
+        actor.AskEntityAsync(message, ChannelLimits.AskTimeout, cancellationToken);
 
-    private static ChannelId IdOf(ByteString channelId) =>
+    private static ChannelId ParseChannelId(ByteString channelId) =>
         channelId.Length == ChannelIds.Size
             ? ChannelIds.ToId(channelId.Span)
             : throw new RpcException(RpcStatus.InvalidArgument, "Invalid channel ID: expected 32 bytes.");
 
-    private static Exception Unexpected(object answer) =>
-        answer switch
+    private static Exception Unexpected(object result) =>
+        result switch
         {
             Refusal { Code: ErrorCodes.RateLimited } refusal => new RpcException(RpcStatus.ResourceExhausted, refusal.Message),
             Refusal { Code: ErrorCodes.InvalidParams } refusal => new RpcException(RpcStatus.InvalidArgument, refusal.Message),
             Refusal { Code: ErrorCodes.PeerUnreachable or ErrorCodes.Timeout } refusal => new RpcException(RpcStatus.Unavailable, refusal.Message),
             Refusal refusal => new RpcException(RpcStatus.Internal, refusal.Message),
-            _ => new InvalidOperationException($"Unexpected reply from the payee channel: {answer.GetType().Name}."),
+            _ => new InvalidOperationException($"Unexpected reply from the payee channel: {result.GetType().Name}."),
         };
 
     private static T Parse<T>(MessageParser<T> parser, RpcCall call)

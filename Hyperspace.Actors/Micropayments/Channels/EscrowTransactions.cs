@@ -25,12 +25,12 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
     /// <summary>Transfers the channel's deposit to the escrow. Returns null when the transaction is final, or a refusal otherwise.</summary>
     public async Task<Refusal?> OpenAsync(ChannelTerms terms)
     {
-        if (ChainOf(terms) is not { } chain)
+        if (FindChain(terms) is not { } chain)
         {
             return NotConfigured(terms);
         }
 
-        var id = ChannelIds.Of(terms);
+        var id = ChannelIds.Compute(terms);
         var authorization = Authorize(terms, terms.DepositMicro, id);
         var data = EscrowCalls.OpenWithAuthorization(
             terms.Payee.Span,
@@ -46,12 +46,12 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
     /// <summary>Increases the deposit in the escrow to the new amount. Returns null when the transaction is final, or a refusal otherwise.</summary>
     public async Task<Refusal?> TopUpAsync(ChannelTerms terms, ulong depositMicro, ulong newDepositMicro)
     {
-        if (ChainOf(terms) is not { } chain)
+        if (FindChain(terms) is not { } chain)
         {
             return NotConfigured(terms);
         }
 
-        var id = ChannelIds.Of(terms);
+        var id = ChannelIds.Compute(terms);
         var salt = new byte[32];
         BinaryPrimitives.WriteUInt64BigEndian(salt.AsSpan(24), newDepositMicro);
         var authorization = Authorize(terms, newDepositMicro - depositMicro, EscrowCalls.TopUpNonce(id, salt));
@@ -81,14 +81,14 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
     /// </summary>
     public async Task<(EscrowChannel? Held, Refusal? Refusal)> ReadAsync(ChannelTerms terms, CancellationToken deadline)
     {
-        if (ChainOf(terms) is null || chains?.Find(terms.ChainId) is not { } chain)
+        if (FindChain(terms) is null || chains?.Find(terms.ChainId) is not { } chain)
         {
             return (null, null);
         }
 
         try
         {
-            return (await chain.GetChannelAsync(terms.Escrow.Memory, ChannelIds.Of(terms), deadline).ConfigureAwait(false), null);
+            return (await chain.GetChannelAsync(terms.Escrow.Memory, ChannelIds.Compute(terms), deadline).ConfigureAwait(false), null);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
@@ -96,7 +96,7 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
                 null,
                 new Refusal(
                     ErrorCodes.PeerUnreachable,
-                    $"Could not read channel {ChannelIds.ToId(ChannelIds.Of(terms))} from chain {terms.ChainId}. "
+                    $"Could not read channel {ChannelIds.ToId(ChannelIds.Compute(terms))} from chain {terms.ChainId}. "
                         + $"{(e is IOException ? e.Message : "The request timed out.")}"
                 )
             );
@@ -142,7 +142,7 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
     }
 
     // Funds go only to an escrow that this peer is configured with, regardless of the payee's terms.
-    private ChainOptions? ChainOf(ChannelTerms terms) =>
+    private ChainOptions? FindChain(ChannelTerms terms) =>
         chains?.Find(terms.ChainId)?.Options is { Escrow: { } escrow } chain
         && escrow.Span.SequenceEqual(terms.Escrow.Span)
         && chain.Token.Address.Span.SequenceEqual(terms.Token.Span)

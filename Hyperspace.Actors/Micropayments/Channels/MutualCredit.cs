@@ -20,10 +20,10 @@ internal static class MutualCredit
     /// <summary>
     /// Returns this peer's preferred payment terms: those of the first chain that has an escrow, or off-chain credit terms if there is no such chain.
     /// </summary>
-    public static PaymentTerms TermsOf(PeerIdentity identity, PeerOptions options) => AllTermsOf(identity, options)[0];
+    public static PaymentTerms GetTerms(PeerIdentity identity, PeerOptions options) => GetAllTerms(identity, options)[0];
 
     /// <summary>Returns all payment terms that this peer accepts, in order of preference.</summary>
-    public static IReadOnlyList<PaymentTerms> AllTermsOf(PeerIdentity identity, PeerOptions options)
+    public static IReadOnlyList<PaymentTerms> GetAllTerms(PeerIdentity identity, PeerOptions options)
     {
         var credit = new PaymentTerms
         {
@@ -34,12 +34,12 @@ internal static class MutualCredit
             MaxCreditMicro = options.MaxCreditMicro,
             Currency = Currency.Usdc.Code,
         };
-        return [.. options.Chains.Where(chain => chain.Escrow is not null).Select(chain => TermsOf(credit, chain, chain.Escrow!.Value)), credit];
+        return [.. options.Chains.Where(chain => chain.Escrow is not null).Select(chain => GetTerms(credit, chain, chain.Escrow!.Value)), credit];
     }
 
     /// <summary>Returns a copy of the payment terms that uses the specified chain's token and escrow.</summary>
-    public static PaymentTerms TermsOf(PaymentTerms own, ChainOptions chain, ReadOnlyMemory<byte> escrow) =>
-        new(own)
+    public static PaymentTerms GetTerms(PaymentTerms baseTerms, ChainOptions chain, ReadOnlyMemory<byte> escrow) =>
+        new(baseTerms)
         {
             Token = ByteString.CopyFrom(chain.Token.Address.Span),
             Escrow = ByteString.CopyFrom(escrow.Span),

@@ -15,8 +15,8 @@ internal readonly record struct NetCredit(ulong LimitMicro, Int128 PositionMicro
     /// The credit still available to the counterparty. The value exceeds the limit if this peer owes the counterparty, and is zero if the limit was lowered
     /// below the current debt.
     /// </summary>
-    public Int128 LeftMicro => Int128.Max(LimitMicro - PositionMicro, 0);
+    public Int128 AvailableMicro => Int128.Max(LimitMicro - PositionMicro, 0);
 
     /// <summary>Returns whether the available credit covers the specified amount.</summary>
-    public bool Covers(ulong micro) => (Int128)micro <= LeftMicro;
+    public bool Covers(ulong micro) => (Int128)micro <= AvailableMicro;
 }

@@ -21,9 +21,9 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     // A snapshot contains every tracked request, so at least that many events must be written before the next snapshot.
     private readonly SnapshotPace _pace = new(ChannelLimits.SnapshotEvery);
-    private List<object> _events = [];
-    private List<(Action Then, Action<object> Failed)> _after = [];
-    private List<(Action Then, Action<object> Failed)> _writing = [];
+    private List<object> _pendingEvents = [];
+    private List<(Action Then, Action<object> Failed)> _pendingCallbacks = [];
+    private List<(Action Then, Action<object> Failed)> _writingCallbacks = [];
     private bool _isWriting;
     private bool _isStopping;
 
@@ -38,16 +38,16 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     {
         (State, SnapshotOf, ApplyTo) = (state, snapshotOf, apply);
         Recover<SnapshotOffer>(offer => State = stateOf(offer.Snapshot));
-        Recover<RecoveryCompleted>(_ => Recovered());
-        Recover<object>(happened =>
+        Recover<RecoveryCompleted>(_ => OnRecovered());
+        Recover<object>(evt =>
         {
-            State = apply(State, happened);
-            _pace.Wrote(happened is ChannelBatch batch ? batch.Events.Count : 1);
+            State = apply(State, evt);
+            _pace.Wrote(evt is ChannelBatch batch ? batch.Events.Count : 1);
         });
         Command<Flush>(_ => Write());
         Command<ReceiveTimeout>(_ =>
         {
-            if (!_isWriting && _events.Count == 0 && IsIdle)
+            if (!_isWriting && _pendingEvents.Count == 0 && IsIdle)
             {
                 Context.Parent.Tell(new Passivate(StopEntity.Instance));
             }
@@ -56,7 +56,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
         {
             if (!_isStopping && Cluster is not null)
             {
-                HandOver();
+                OnHandOff();
             }
 
             _isStopping = true;
@@ -75,7 +75,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     protected virtual bool IsIdle => true;
 
     /// <summary>The number of requests that the state tracks.</summary>
-    protected abstract int RememberedRequests { get; }
+    protected abstract int TrackedRequestCount { get; }
 
     /// <summary>The cluster in which the actor can move between processes, or null if the peer is not clustered.</summary>
     protected PeerCluster? Cluster { get; } = PeerCluster.For(Context.System);
@@ -84,10 +84,10 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     private Func<TState, object, TState> ApplyTo { get; }
 
-    protected abstract void Recovered();
+    protected abstract void OnRecovered();
 
     /// <summary>Forwards pending work to the shard region when the actor stops, so that the work can resume in another process.</summary>
-    protected abstract void HandOver();
+    protected abstract void OnHandOff();
 
     protected override void PreStart()
     {
@@ -105,36 +105,36 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     /// Applies an event immediately, persists it with the next batch, and then runs <paramref name="then"/>. If the event is null, the callback runs when all
     /// earlier events are persisted.
     /// </summary>
-    protected void Commit(object? happened, Action then, Action<object> failed)
+    protected void Commit(object? evt, Action then, Action<object> failed)
     {
-        if (happened is not null)
+        if (evt is not null)
         {
-            Add(happened);
+            Add(evt);
         }
-        else if (!_isWriting && _events.Count == 0)
+        else if (!_isWriting && _pendingEvents.Count == 0)
         {
             then();
             return;
         }
 
-        (_events.Count > 0 ? _after : _writing).Add((then, failed));
+        (_pendingEvents.Count > 0 ? _pendingCallbacks : _writingCallbacks).Add((then, failed));
         Write();
     }
 
     /// <summary>Commits an event, if there is one, and sends the reply to the sender after it is persisted.</summary>
-    protected void CommitAndTell(object? happened, object reply)
+    protected void CommitAndReply(object? evt, object reply)
     {
         var sender = Sender;
-        Commit(happened, () => sender.Tell(reply), sender.Tell);
+        Commit(evt, () => sender.Tell(reply), sender.Tell);
     }
 
     /// <summary>
     /// Applies an event immediately and persists it with the next batch or after a short delay. Use this method only for events that can be reconstructed after
     /// a crash.
     /// </summary>
-    protected void CommitLater(object happened)
+    protected void CommitDeferred(object evt)
     {
-        Add(happened);
+        Add(evt);
         if (!_isWriting)
         {
             Timers.StartSingleTimer(DeferredWriteTimer, Flush.Instance, DeferredWriteDelay);
@@ -142,10 +142,10 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     }
 
     /// <summary>Updates the parts of the state that are not persisted.</summary>
-    protected void Change(Func<TState, TState> change) => State = change(State);
+    protected void UpdateTransientState(Func<TState, TState> change) => State = change(State);
 
     /// <summary>Called after each event is persisted.</summary>
-    protected virtual void Written(object happened) { }
+    protected virtual void OnEventPersisted(object evt) { }
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
@@ -157,45 +157,45 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     protected override void ReplyWriteFailed()
     {
-        foreach (var (_, failed) in _writing.Concat(_after))
+        foreach (var (_, failed) in _writingCallbacks.Concat(_pendingCallbacks))
         {
             failed(WriteFailedReply);
         }
 
-        _writing.Clear();
-        _after.Clear();
+        _writingCallbacks.Clear();
+        _pendingCallbacks.Clear();
     }
 
-    private void Add(object happened)
+    private void Add(object evt)
     {
-        State = ApplyTo(State, happened);
-        if (happened is ChannelBatch batch)
+        State = ApplyTo(State, evt);
+        if (evt is ChannelBatch batch)
         {
-            _events.AddRange(batch.Events);
+            _pendingEvents.AddRange(batch.Events);
         }
         else
         {
-            _events.Add(happened);
+            _pendingEvents.Add(evt);
         }
     }
 
     private void Write()
     {
-        if (_isWriting || _events.Count == 0)
+        if (_isWriting || _pendingEvents.Count == 0)
         {
             return;
         }
 
-        var (events, written) = (_events, State);
+        var (events, written) = (_pendingEvents, State);
         _isWriting = true;
-        (_events, _writing, _after) = ([], _after, []);
+        (_pendingEvents, _writingCallbacks, _pendingCallbacks) = ([], _pendingCallbacks, []);
         PersistAsync<object>(events.Count == 1 ? events[0] : new ChannelBatch(events), _ =>
         {
-            events.ForEach(Written);
-            var after = _writing;
-            (_isWriting, _writing) = (false, []);
+            events.ForEach(OnEventPersisted);
+            var after = _writingCallbacks;
+            (_isWriting, _writingCallbacks) = (false, []);
             _pace.Wrote(events.Count);
-            if (_pace.IsDue(RememberedRequests))
+            if (_pace.IsDue(TrackedRequestCount))
             {
                 SaveSnapshot(SnapshotOf(written));
             }

@@ -16,7 +16,7 @@ internal sealed partial class PayeeChannelActor
     {
         if (State.Terms is not null && (!open.RequiresEscrow || State.OnChain))
         {
-            PersistAndReply(State.Decide(open, _payee.TermsFor(open.Terms)));
+            PersistAndReply(State.Decide(open, _payee.GetMatchingTerms(open.Terms)));
         }
         else
         {
@@ -26,17 +26,17 @@ internal sealed partial class PayeeChannelActor
 
     private void Open(PayeeChannelCommands.OpenOnChain open)
     {
-        if (!ChannelIds.IsText(open.ChannelId.Value) || TermsOf(open) is not { } own)
+        if (!ChannelIds.IsValidId(open.ChannelId.Value) || FindTerms(open) is not { } localTerms)
         {
             Sender.Tell(new Refusal(ErrorCodes.ChannelRefused, $"This peer does not accept that type of channel on chain {open.ChainId}."));
         }
         else if (State.Terms is not null)
         {
-            PersistAndReply(State.Decide(open, own, null));
+            PersistAndReply(State.Decide(open, localTerms, null));
         }
         else
         {
-            ReadEscrow(open, new ChannelTerms { ChainId = open.ChainId, Escrow = own.Escrow });
+            ReadEscrow(open, new ChannelTerms { ChainId = open.ChainId, Escrow = localTerms.Escrow });
         }
     }
 
@@ -66,10 +66,10 @@ internal sealed partial class PayeeChannelActor
             return;
         }
 
-        LookAsync(chain, terms, command).PipeTo(Self, Sender);
+        ReadEscrowAsync(chain, terms, command).PipeTo(Self, Sender);
     }
 
-    private async Task<object> LookAsync(IChainReader chain, ChannelTerms terms, object command)
+    private async Task<object> ReadEscrowAsync(IChainReader chain, ChannelTerms terms, object command)
     {
         try
         {
@@ -112,7 +112,7 @@ internal sealed partial class PayeeChannelActor
                 Commit(State.Observe(read.Escrow).Event, () => { }, _ => { });
                 PersistAndReply(
                     State.OnChain || !open.RequiresEscrow
-                        ? State.Decide(open, _payee.TermsFor(open.Terms))
+                        ? State.Decide(open, _payee.GetMatchingTerms(open.Terms))
                         : new PayeeDecision(
                             null,
                             new Refusal(
@@ -131,8 +131,8 @@ internal sealed partial class PayeeChannelActor
 
     private PayeeDecision DecideOpening(object command, EscrowChannel? escrow) =>
         command is PayeeChannelCommands.Open open
-            ? State.Decide(open, _payee.TermsFor(open.Terms), escrow)
-            : State.Decide((PayeeChannelCommands.OpenOnChain)command, TermsOf((PayeeChannelCommands.OpenOnChain)command)!, escrow);
+            ? State.Decide(open, _payee.GetMatchingTerms(open.Terms), escrow)
+            : State.Decide((PayeeChannelCommands.OpenOnChain)command, FindTerms((PayeeChannelCommands.OpenOnChain)command)!, escrow);
 
     /// <summary>Requests credit from the channel list, which tracks all of the payer's channels, and then executes the command.</summary>
     private void Admit(object command, PayerId payer, ulong creditMicro, EscrowChannel? escrow)
@@ -142,7 +142,7 @@ internal sealed partial class PayeeChannelActor
                 ?? command switch
                 {
                     PayeeChannelCommands.Open open => open.Terms.Currency,
-                    PayeeChannelCommands.OpenOnChain open => TermsOf(open)!.Currency,
+                    PayeeChannelCommands.OpenOnChain open => FindTerms(open)!.Currency,
                     _ => Currency.Usdc.Code,
                 }
         );
@@ -164,9 +164,9 @@ internal sealed partial class PayeeChannelActor
         }
     }
 
-    private PaymentTerms? TermsOf(PayeeChannelCommands.OpenOnChain open) =>
+    private PaymentTerms? FindTerms(PayeeChannelCommands.OpenOnChain open) =>
         _payee.Chains?.Find(open.ChainId) is { Options: var chain } && (open.Domain == ChannelDomain.Native ? chain.Escrow : chain.LegacyEscrow) is { } escrow
-            ? MutualCredit.TermsOf(_payee.Terms[0], chain, escrow)
+            ? MutualCredit.GetTerms(_payee.Terms[0], chain, escrow)
             : null;
 
     private static bool IsEscrow(ChainOptions chain, ReadOnlySpan<byte> escrow) =>
@@ -175,21 +175,21 @@ internal sealed partial class PayeeChannelActor
     /// <summary>Submits the final voucher to the escrow for payout. A repeated call uses the same intent.</summary>
     private void CloseInEscrow()
     {
-        if (State is { Phase: ChannelPhase.Closing, OnChain: true, ClosingProblem: null, Terms: { } terms } && !_isClosing)
+        if (State is { Phase: ChannelPhase.Closing, OnChain: true, CloseError: null, Terms: { } terms } && !_isClosing)
         {
             _isClosing = true;
-            CloseAsync(terms, State).PipeTo(Self, failure: e => new CloseTransaction(new Refusal(ErrorCodes.PaymentPending, e.Message)));
+            CloseAsync(terms, State).PipeTo(Self, failure: e => new CloseTransactionEnded(new Refusal(ErrorCodes.PaymentPending, e.Message)));
         }
     }
 
     private async Task<object> CloseAsync(ChannelTerms terms, PayeeChannelState state) =>
-        new CloseTransaction(
+        new CloseTransactionEnded(
             await _payee
                 .Escrow.CloseAsync(ChannelIds.ToBytes(state.ChannelId), terms, state.FinalMicro, state.FinalSignature.Memory, state.ClosingAttempts)
                 .ConfigureAwait(false)
         );
 
-    private void OnCloseTransaction(CloseTransaction ended)
+    private void OnCloseTransaction(CloseTransactionEnded ended)
     {
         _isClosing = false;
         if (ended.Refusal is null)
@@ -207,12 +207,12 @@ internal sealed partial class PayeeChannelActor
         }
         else
         {
-            Timers.StartSingleTimer(nameof(RetryClose), new RetryClose(), ChannelLimits.RetryClose);
+            Timers.StartSingleTimer(nameof(RetryClose), new RetryClose(), ChannelLimits.CloseRetryDelay);
         }
     }
 
     /// <summary>The outcome of the close transaction. A null refusal means that the transaction is final.</summary>
-    private sealed record CloseTransaction(Refusal? Refusal);
+    private sealed record CloseTransactionEnded(Refusal? Refusal);
 
     private sealed record RetryClose : INotInfluenceReceiveTimeout;
 

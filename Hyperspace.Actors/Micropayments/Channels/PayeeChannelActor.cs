@@ -16,11 +16,11 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="Terms">The payment terms that this peer accepts, in order of preference.</param>
 /// <param name="Chains">The configured chains, or null if there are none.</param>
 /// <param name="Escrow">The service that closes channels on chain.</param>
-internal sealed record Payee(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IChains? Chains, EscrowTransactions Escrow)
+internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IChains? Chains, EscrowTransactions Escrow)
 {
     /// <summary>Returns this peer's terms for a channel's token, escrow and chain, or the preferred terms if none match.</summary>
-    public PaymentTerms TermsFor(ChannelTerms terms) =>
-        Terms.FirstOrDefault(own => own.Token.Equals(terms.Token) && own.Escrow.Equals(terms.Escrow) && own.ChainId == terms.ChainId) ?? Terms[0];
+    public PaymentTerms GetMatchingTerms(ChannelTerms terms) =>
+        Terms.FirstOrDefault(offered => offered.Token.Equals(terms.Token) && offered.Escrow.Equals(terms.Escrow) && offered.ChainId == terms.ChainId) ?? Terms[0];
 }
 
 /// <summary>
@@ -31,13 +31,13 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 {
     // Must exceed the maximum duration of a paid call, because running calls are tracked only in memory.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(11);
-    private static readonly TimeSpan UnknownTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan UnknownChannelTimeout = TimeSpan.FromSeconds(10);
     private readonly IReadOnlyActorRegistry _registry;
-    private readonly Payee _payee;
+    private readonly PayeeContext _payee;
     private bool _isClosing;
     private BalanceWaiters? _waiters;
 
-    public PayeeChannelActor(ChannelId channelId, Payee payee, IReadOnlyActorRegistry registry)
+    public PayeeChannelActor(ChannelId channelId, PayeeContext payee, IReadOnlyActorRegistry registry)
         : base(
             "payee-channel-" + channelId,
             new PayeeChannelState(channelId),
@@ -53,8 +53,8 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         Command<PayeeChannelCommands.Spend>(spend => PersistAndReply(State.Decide(spend)));
         Command<MeteringCommands.Meter>(meter => PersistAndReply(State.Decide(meter)));
         Command<MeteringCommands.AwaitBalance>(AwaitBalance);
-        Command<BalanceWaiters.Overdue>(overdue => _waiters!.Expire(overdue, State.Overdue));
-        Command<PayeeChannelCommands.Delivered>(Delivered);
+        Command<BalanceWaiters.WaitTimedOut>(overdue => _waiters!.Expire(overdue, State.GetTimeoutReply));
+        Command<PayeeChannelCommands.Delivered>(MarkDelivered);
         Command<PayeeChannelCommands.Refund>(Refund);
         Command<PayeeChannelCommands.Resolve>(resolve => PersistAndReply(State.Decide(resolve)));
         Command<PayeeChannelCommands.Get>(get => PersistAndReply(State.Decide(get)));
@@ -64,7 +64,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         Command<PayeeChannelCommands.TopUp>(TopUp);
         Command<PayeeChannelCommands.Refresh>(refresh => ReadEscrow(refresh, State.Terms));
         Command<PayeeChannelCommands.Close>(close => PersistAndReply(State.Decide(close, _payee.Self)));
-        Command<CloseTransaction>(OnCloseTransaction);
+        Command<CloseTransactionEnded>(OnCloseTransaction);
         Command<RetryClose>(_ => CloseInEscrow());
         Command<EscrowRead>(OnEscrowRead);
         Command<Admitted>(admitted =>
@@ -80,24 +80,24 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         Command<Refusal>(refusal => Sender.Tell(refusal));
     }
 
-    protected override int RememberedRequests => State.Requests.Count;
+    protected override int TrackedRequestCount => State.Requests.Count;
 
-    protected override bool IsIdle => _waiters is not { Count: > 0 } && !State.HasRuns;
+    protected override bool IsIdle => _waiters is not { Count: > 0 } && !State.HasRunningCalls;
 
     // Any peer can query a nonexistent channel, so such an entity is passivated quickly.
-    protected override void Recovered()
+    protected override void OnRecovered()
     {
-        Change(state => state with { IsRecovered = true });
-        Context.SetReceiveTimeout(State.Terms is null ? UnknownTimeout : IdleTimeout);
+        UpdateTransientState(state => state with { IsRecovered = true });
+        Context.SetReceiveTimeout(State.Terms is null ? UnknownChannelTimeout : IdleTimeout);
         if (State.Phase == ChannelPhase.Closed)
         {
-            Release();
+            ReleaseCredit();
         }
 
         CloseInEscrow();
     }
 
-    protected override void HandOver()
+    protected override void OnHandOff()
     {
         var channels = _registry.Get<ActorKeys.PayeeChannels>();
         if (State.Phase == ChannelPhase.Closing)
@@ -105,34 +105,34 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
             channels.Tell(new PayeeChannelCommands.Get(State.ChannelId, null), ActorRefs.NoSender);
         }
 
-        _waiters?.HandTo(channels);
+        _waiters?.ForwardTo(channels);
     }
 
-    protected override void Written(object happened)
+    protected override void OnEventPersisted(object evt)
     {
-        ChannelFaults.HitAfter(happened);
-        _waiters?.Answer(State.Decide);
-        switch (happened)
+        ChannelFaults.HitAfter(evt);
+        _waiters?.ReplyToReady(State.Decide);
+        switch (evt)
         {
             case PayeeChannelEvents.VoucherTaken taken:
-                Context.System.Report(new MoneyEarned(AmountOf(taken.PriceMicro)));
+                Context.System.Report(new MoneyEarned(ToAmount(taken.PriceMicro)));
                 break;
             case PayeeChannelEvents.Spent spent:
-                Context.System.Report(new MoneyEarned(AmountOf(spent.AmountMicro)));
+                Context.System.Report(new MoneyEarned(ToAmount(spent.AmountMicro)));
                 break;
             case PayeeChannelEvents.Metered metered:
-                Context.System.Report(new MoneyEarned(AmountOf(metered.AmountMicro)));
+                Context.System.Report(new MoneyEarned(ToAmount(metered.AmountMicro)));
                 break;
             case PayeeChannelEvents.Refunded refunded:
-                Context.System.Report(new MoneyRefunded(AmountOf(refunded.AmountMicro)));
+                Context.System.Report(new MoneyRefunded(ToAmount(refunded.AmountMicro)));
                 break;
             case PayeeChannelEvents.Opened opened:
                 Log.Info("Incoming channel opened by {0}: {1}", opened.PayerPeerId, State.ChannelId);
                 Context.SetReceiveTimeout(IdleTimeout);
                 break;
             case PayeeChannelEvents.Closed closed:
-                Log.Info("Incoming channel {0} closed; settled {1}", State.ChannelId, AmountOf(closed.SettledMicro));
-                Release();
+                Log.Info("Incoming channel {0} closed; settled {1}", State.ChannelId, ToAmount(closed.SettledMicro));
+                ReleaseCredit();
                 break;
             case PayeeChannelEvents.ClosingBegun:
                 CloseInEscrow();
@@ -157,10 +157,10 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         PersistAndReply(decision);
     }
 
-    private Amount AmountOf(ulong micro) => new(micro, Currency.Parse(State.Terms!.Currency));
+    private Amount ToAmount(ulong micro) => new(micro, Currency.Parse(State.Terms!.Currency));
 
     /// <summary>Releases the channel's credit. The amount owed on credit remains a debt.</summary>
-    private void Release() =>
+    private void ReleaseCredit() =>
         _registry
             .Get<ActorKeys.Channels>()
             .Tell(new ChannelListCommands.ReleasePayee(State.ChannelId, State.OnChain ? 0 : State.SettledMicro), ActorRefs.NoSender);
@@ -172,17 +172,17 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
             decision.Event,
             () => sender.Tell(reply),
             refusal =>
-                sender.Tell(reply is VoucherAccepted && refusal is Refusal { } why ? new VoucherRefused(State.ChannelId, why.Code, why.Message, null) : refusal)
+                sender.Tell(reply is VoucherAccepted && refusal is Refusal { } failure ? new VoucherRefused(State.ChannelId, failure.Code, failure.Message, null) : refusal)
         );
     }
 
     // Safe to defer: if a crash loses this event, at worst the payer retries the same request and is served again without paying again.
-    private void Delivered(PayeeChannelCommands.Delivered delivered)
+    private void MarkDelivered(PayeeChannelCommands.Delivered delivered)
     {
         var decision = State.Decide(delivered);
-        if (decision.Event is { } happened)
+        if (decision.Event is { } evt)
         {
-            CommitLater(happened);
+            CommitDeferred(evt);
         }
 
         Sender.Tell(decision.Reply);
@@ -191,7 +191,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
     private void Refund(PayeeChannelCommands.Refund refund)
     {
         var decision = State.Decide(refund);
-        if (decision.Event is null || State.Covers(refund))
+        if (decision.Event is null || State.IsRefundCovered(refund))
         {
             PersistAndReply(decision);
         }
@@ -203,9 +203,9 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     private void AwaitBalance(MeteringCommands.AwaitBalance wait)
     {
-        if (State.Decide(wait) is { } answer)
+        if (State.Decide(wait) is { } reply)
         {
-            PersistAndReply(new PayeeDecision(null, answer));
+            PersistAndReply(new PayeeDecision(null, reply));
         }
         else if (_waiters is { Count: >= ChannelLimits.MaxWaitingStreams })
         {

@@ -85,8 +85,8 @@ internal static class PayeeChannelEvents
 /// <param name="PriceMicro">The price of the request, in micro-units.</param>
 /// <param name="CumulativeMicro">The cumulative amount that was accepted with the request, in micro-units.</param>
 /// <param name="IsDelivered">Whether the request was served.</param>
-/// <param name="IsRecent">Whether the request was paid after the actor last recovered, which means that its handler is still running.</param>
-internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, bool IsDelivered, bool IsRecent = false)
+/// <param name="IsPaidSinceRecovery">Whether the request was paid after the actor last recovered, which means that its handler is still running.</param>
+internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, bool IsDelivered, bool IsPaidSinceRecovery = false)
 {
     public static PayeeRequest Voided { get; } = new(0, 0, false);
 
@@ -107,4 +107,4 @@ internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, boo
 internal readonly record struct PayeeDecision(object? Event, object Reply);
 
 /// <summary>Creates the function that verifies a channel's vouchers, given the channel's ID and terms.</summary>
-internal delegate Func<Voucher, bool> VoucherChecks(ReadOnlyMemory<byte> channelId, ChannelTerms terms);
+internal delegate Func<Voucher, bool> VoucherVerifierFactory(ReadOnlyMemory<byte> channelId, ChannelTerms terms);

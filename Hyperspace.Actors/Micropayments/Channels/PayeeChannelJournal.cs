@@ -38,10 +38,10 @@ internal static class PayeeChannelJournal
                         Tool = e.Tool ?? "",
                     },
                 m =>
-                    new(m.RequestId, m.PriceMicro, m.CumulativeMicro, m.Signature, ChannelJournal.OrNull(m.Memo))
+                    new(m.RequestId, m.PriceMicro, m.CumulativeMicro, m.Signature, ChannelJournal.NullIfEmpty(m.Memo))
                     {
                         ForRun = m.ForRun,
-                        Tool = ChannelJournal.OrNull(m.Tool),
+                        Tool = ChannelJournal.NullIfEmpty(m.Tool),
                     }
             )
             .Map<PayeeChannelEvents.Spent, Journal.BalanceSpent>(
@@ -53,7 +53,7 @@ internal static class PayeeChannelJournal
                         AmountMicro = e.AmountMicro,
                         Memo = e.Memo ?? "",
                     },
-                m => new(m.RequestId, m.AmountMicro, ChannelJournal.OrNull(m.Memo))
+                m => new(m.RequestId, m.AmountMicro, ChannelJournal.NullIfEmpty(m.Memo))
             )
             .Map<PayeeChannelEvents.Metered, Journal.StreamMetered>(
                 "stream-metered:1",
@@ -65,7 +65,7 @@ internal static class PayeeChannelJournal
                         TotalMicro = e.TotalMicro,
                         Tool = e.Tool ?? "",
                     },
-                m => new(m.StreamId, m.AmountMicro, m.TotalMicro, ChannelJournal.OrNull(m.Tool))
+                m => new(m.StreamId, m.AmountMicro, m.TotalMicro, ChannelJournal.NullIfEmpty(m.Tool))
             )
             .Map<PayeeChannelEvents.MeteringEnded, Journal.MeteringEnded>("metering-ended:1", e => new() { StreamId = e.StreamId }, m => new(m.StreamId))
             .Map<PayeeChannelEvents.ToppedUp, Journal.DepositRaised>("deposit-raised:1", e => new() { DepositMicro = e.DepositMicro }, m => new(m.DepositMicro))
@@ -101,7 +101,7 @@ internal static class PayeeChannelJournal
                         Record = e.Record,
                         Tool = e.Tool ?? "",
                     },
-                m => new(m.RequestId, m.AmountMicro, m.Record, ChannelJournal.OrNull(m.Tool))
+                m => new(m.RequestId, m.AmountMicro, m.Record, ChannelJournal.NullIfEmpty(m.Tool))
             )
             .Map<PayeeChannelEvents.Delivered, Journal.RequestDelivered>("request-delivered:1", e => new() { RequestId = e.RequestId }, m => new(m.RequestId))
             .Map<PayeeChannelEvents.Voided, Journal.RequestVoided>("request-voided:1", e => new() { RequestId = e.RequestId }, m => new(m.RequestId))
@@ -127,7 +127,7 @@ internal static class PayeeChannelJournal
             Phase = (uint)state.Phase,
             FinalMicro = state.FinalMicro,
             FinalSignature = state.FinalSignature,
-            ClosingProblem = state.ClosingProblem ?? "",
+            ClosingProblem = state.CloseError ?? "",
             RefundedMicro = state.RefundedMicro,
             ClosingAttempts = (uint)state.ClosingAttempts,
             CallRefundsMicro = state.CallRefundsMicro,
@@ -164,7 +164,7 @@ internal static class PayeeChannelJournal
                 Phase = (ChannelPhase)m.Phase,
                 FinalMicro = m.FinalMicro,
                 FinalSignature = m.FinalSignature,
-                ClosingProblem = ChannelJournal.OrNull(m.ClosingProblem),
+                CloseError = ChannelJournal.NullIfEmpty(m.ClosingProblem),
                 RefundedMicro = m.RefundedMicro,
                 ClosingAttempts = (int)m.ClosingAttempts,
                 CallRefundsMicro = m.CallRefundsMicro,

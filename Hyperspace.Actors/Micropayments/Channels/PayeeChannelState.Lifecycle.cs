@@ -13,36 +13,36 @@ internal sealed partial record PayeeChannelState
 {
     /// <summary>Decides whether to open a channel at a payer's request.</summary>
     /// <param name="open">The payer's request.</param>
-    /// <param name="own">This peer's terms for the requested token, escrow and chain.</param>
+    /// <param name="localTerms">This peer's terms for the requested token, escrow and chain.</param>
     /// <param name="escrow">The channel's state in the escrow, or null for a credit channel.</param>
-    public PayeeDecision Decide(PayeeChannelCommands.Open open, PaymentTerms own, EscrowChannel? escrow = null)
+    public PayeeDecision Decide(PayeeChannelCommands.Open open, PaymentTerms localTerms, EscrowChannel? escrow = null)
     {
         if (Terms is not null)
         {
             return Terms.Equals(open.Terms) && PayerPeerId == open.PayerPeerId
-                ? new PayeeDecision(null, View())
+                ? new PayeeDecision(null, ToView())
                 : Refuse(ErrorCodes.ChannelRefused, "A channel with this ID already exists with different terms. Open a new channel with a new salt.");
         }
 
-        if ((Objection(open, own, escrow) ?? (escrow is null ? null : Objection(escrow, own.Payee.Span, own.Token.Span))) is { } objection)
+        if ((Validate(open, localTerms, escrow) ?? (escrow is null ? null : Validate(escrow, localTerms.Payee.Span, localTerms.Token.Span))) is { } error)
         {
-            return Refuse(ErrorCodes.ChannelRefused, objection);
+            return Refuse(ErrorCodes.ChannelRefused, error);
         }
 
-        var opened = new PayeeChannelEvents.Opened(open.PayerPeerId, open.Terms.Clone(), escrow is not null, DepositOf(escrow), SettledOf(escrow));
-        return new PayeeDecision(opened, Apply(opened).View());
+        var opened = new PayeeChannelEvents.Opened(open.PayerPeerId, open.Terms.Clone(), escrow is not null, GetDeposit(escrow), GetSettled(escrow));
+        return new PayeeDecision(opened, Apply(opened).ToView());
     }
 
-    /// <summary>Decides whether to accept a channel that was opened in an escrow. Validate the ID with <see cref="ChannelIds.IsText"/> first.</summary>
+    /// <summary>Decides whether to accept a channel that was opened in an escrow. Validate the ID with <see cref="ChannelIds.IsValidId"/> first.</summary>
     /// <param name="open">The command that identifies the channel.</param>
-    /// <param name="own">This peer's terms for the chain's token and escrow.</param>
+    /// <param name="localTerms">This peer's terms for the chain's token and escrow.</param>
     /// <param name="escrow">The channel's state in the escrow, or null if the escrow has no such channel.</param>
-    public PayeeDecision Decide(PayeeChannelCommands.OpenOnChain open, PaymentTerms own, EscrowChannel? escrow)
+    public PayeeDecision Decide(PayeeChannelCommands.OpenOnChain open, PaymentTerms localTerms, EscrowChannel? escrow)
     {
         if (Terms is not null)
         {
-            return OnChain && Terms.ChainId == open.ChainId && (ChannelDomain)Terms.Domain == open.Domain && Terms.Escrow.Equals(own.Escrow)
-                ? new PayeeDecision(null, View())
+            return OnChain && Terms.ChainId == open.ChainId && (ChannelDomain)Terms.Domain == open.Domain && Terms.Escrow.Equals(localTerms.Escrow)
+                ? new PayeeDecision(null, ToView())
                 : Refuse(ErrorCodes.ChannelRefused, "A channel with this ID already exists with different terms. Open a new channel with a new salt.");
         }
 
@@ -55,31 +55,31 @@ internal sealed partial record PayeeChannelState
             );
         }
 
-        if (Objection(escrow, own.Payee.Span, own.Token.Span) is { } objection)
+        if (Validate(escrow, localTerms.Payee.Span, localTerms.Token.Span) is { } error)
         {
-            return Refuse(ErrorCodes.ChannelRefused, objection);
+            return Refuse(ErrorCodes.ChannelRefused, error);
         }
 
         var terms = new ChannelTerms
         {
             Payer = ByteString.CopyFrom(escrow.Payer.Span),
-            Payee = own.Payee,
-            Token = own.Token,
+            Payee = localTerms.Payee,
+            Token = localTerms.Token,
             AuthorizedSigner = ByteString.CopyFrom(escrow.AuthorizedSigner.Span),
-            Escrow = own.Escrow,
+            Escrow = localTerms.Escrow,
             ChainId = open.ChainId,
-            DepositMicro = DepositOf(escrow),
-            Currency = own.Currency,
+            DepositMicro = GetDeposit(escrow),
+            Currency = localTerms.Currency,
             Domain = (uint)open.Domain,
         };
         var opened = new PayeeChannelEvents.Opened(
-            ChannelIds.PayerOf(open.ChainId, escrow.Payer.Span),
+            ChannelIds.GetPayerId(open.ChainId, escrow.Payer.Span),
             terms,
             OnChain: true,
-            DepositOf(escrow),
-            SettledOf(escrow)
+            GetDeposit(escrow),
+            GetSettled(escrow)
         );
-        return new PayeeDecision(opened, Apply(opened).View());
+        return new PayeeDecision(opened, Apply(opened).ToView());
     }
 
     /// <summary>
@@ -95,7 +95,7 @@ internal sealed partial record PayeeChannelState
 
         if (topUp.DepositMicro <= DepositMicro)
         {
-            return new PayeeDecision(null, View());
+            return new PayeeDecision(null, ToView());
         }
 
         if (Phase != ChannelPhase.Open || CloseRequestedAt > 0)
@@ -107,7 +107,7 @@ internal sealed partial record PayeeChannelState
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
-                $"The channel's deposit in the escrow is {Micro(DepositMicro)}, not {Micro(topUp.DepositMicro)}. "
+                $"The channel's deposit in the escrow is {ToAmount(DepositMicro)}, not {ToAmount(topUp.DepositMicro)}. "
                     + $"Top up the channel in the escrow, and wait for the transaction to be confirmed."
             );
         }
@@ -118,7 +118,7 @@ internal sealed partial record PayeeChannelState
         }
 
         var raised = new PayeeChannelEvents.ToppedUp(topUp.DepositMicro);
-        return new PayeeDecision(raised, Apply(raised).View());
+        return new PayeeDecision(raised, Apply(raised).ToView());
     }
 
     /// <summary>
@@ -134,18 +134,18 @@ internal sealed partial record PayeeChannelState
 
         if (Phase == ChannelPhase.Closed || (escrow is null && !OnChain))
         {
-            return new PayeeDecision(null, View());
+            return new PayeeDecision(null, ToView());
         }
 
-        var seen = new PayeeChannelEvents.EscrowObserved(DepositOf(escrow), SettledOf(escrow), escrow?.CloseRequestedAt ?? 0);
+        var seen = new PayeeChannelEvents.EscrowObserved(GetDeposit(escrow), GetSettled(escrow), escrow?.CloseRequestedAt ?? 0);
         var changed = !OnChain || seen.DepositMicro != DepositMicro || seen.SettledMicro != SettledMicro || seen.CloseRequestedAt != CloseRequestedAt;
         if (escrow is { Finalized: true })
         {
             var end = new ChannelBatch([seen, new PayeeChannelEvents.Closed(seen.SettledMicro, seen.DepositMicro - seen.SettledMicro)]);
-            return new PayeeDecision(end, Apply(end).View());
+            return new PayeeDecision(end, Apply(end).ToView());
         }
 
-        return changed ? new PayeeDecision(seen, Apply(seen).View()) : new PayeeDecision(null, View());
+        return changed ? new PayeeDecision(seen, Apply(seen).ToView()) : new PayeeDecision(null, ToView());
     }
 
     /// <param name="close">The close request.</param>
@@ -157,9 +157,9 @@ internal sealed partial record PayeeChannelState
             return NotFound();
         }
 
-        if (Phase == ChannelPhase.Closed || (Phase == ChannelPhase.Closing && ClosingProblem is null))
+        if (Phase == ChannelPhase.Closed || (Phase == ChannelPhase.Closing && CloseError is null))
         {
-            return new PayeeDecision(null, View());
+            return new PayeeDecision(null, ToView());
         }
 
         if (close.FinalVoucher is null && close.PayerId != self)
@@ -167,64 +167,64 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 null,
                 ErrorCodes.PaymentInsufficient,
-                $"Closing the channel requires a final voucher for the amount spent, {Micro(LeastFinalMicro)}.",
-                LeastFinalMicro
+                $"Closing the channel requires a final voucher for the amount spent, {ToAmount(MinFinalMicro)}.",
+                MinFinalMicro
             );
         }
 
         var (final, signature) = (OnChain ? AcceptedMicro : SpentMicro, HighestSignature);
         if (close.FinalVoucher is { } voucher)
         {
-            if (Objection(voucher, requestId: null) is { } forged)
+            if (Validate(voucher, requestId: null) is { } invalidSignature)
             {
-                return forged;
+                return invalidSignature;
             }
 
-            if (voucher.CumulativeMicro < LeastFinalMicro)
+            if (voucher.CumulativeMicro < MinFinalMicro)
             {
                 return RefuseVoucher(
                     null,
                     ErrorCodes.PaymentInsufficient,
-                    $"The final voucher is too low: {Micro(SpentMicro)} was spent and {Micro(SettledMicro)} was settled. "
-                        + $"Sign a voucher for {Micro(LeastFinalMicro)}.",
-                    LeastFinalMicro
+                    $"The final voucher is too low: {ToAmount(SpentMicro)} was spent and {ToAmount(SettledMicro)} was settled. "
+                        + $"Sign a voucher for {ToAmount(MinFinalMicro)}.",
+                    MinFinalMicro
                 );
             }
 
             if (voucher.CumulativeMicro > DepositMicro)
             {
-                return OverDeposit(null, voucher.CumulativeMicro);
+                return RefuseOverDeposit(null, voucher.CumulativeMicro);
             }
 
             // The escrow pays the full signed amount, so the payer must have seen every refund. A credit channel settles only the amount spent.
-            if (OnChain && close.CallRefundsMicro < CallRefundsMicro && voucher.CumulativeMicro > LeastFinalMicro)
+            if (OnChain && close.CallRefundsMicro < CallRefundsMicro && voucher.CumulativeMicro > MinFinalMicro)
             {
                 return RefuseVoucher(
                     null,
                     ErrorCodes.PaymentStaleVoucher,
-                    $"The final voucher does not account for {Micro(CallRefundsMicro)} refunded for failed calls. "
-                        + $"Sign a voucher for {Micro(LeastFinalMicro)}.",
-                    LeastFinalMicro
+                    $"The final voucher does not account for {ToAmount(CallRefundsMicro)} refunded for failed calls. "
+                        + $"Sign a voucher for {ToAmount(MinFinalMicro)}.",
+                    MinFinalMicro
                 );
             }
 
-            (final, signature) = (OnChain ? voucher.CumulativeMicro : LeastFinalMicro, voucher.Signature);
+            (final, signature) = (OnChain ? voucher.CumulativeMicro : MinFinalMicro, voucher.Signature);
         }
 
         // A credit channel needs no transaction, so it closes immediately.
         var begun = new PayeeChannelEvents.ClosingBegun(final, signature);
-        object happened = OnChain ? begun : new ChannelBatch([begun, new PayeeChannelEvents.Closed(final, DepositMicro - final)]);
-        return new PayeeDecision(happened, Apply(happened).View());
+        object evt = OnChain ? begun : new ChannelBatch([begun, new PayeeChannelEvents.Closed(final, DepositMicro - final)]);
+        return new PayeeDecision(evt, Apply(evt).ToView());
     }
 
     /// <summary>The minimum amount of a final voucher: the greater of the amount spent and the amount that the escrow has already paid out.</summary>
-    public ulong LeastFinalMicro => Math.Max(SpentMicro, SettledMicro);
+    public ulong MinFinalMicro => Math.Max(SpentMicro, SettledMicro);
 
-    private static ulong DepositOf(EscrowChannel? escrow) => escrow is null ? 0 : (ulong)UInt128.Min(escrow.Deposit, Amount.MaxMicroUnits);
+    private static ulong GetDeposit(EscrowChannel? escrow) => escrow is null ? 0 : (ulong)UInt128.Min(escrow.Deposit, Amount.MaxMicroUnits);
 
-    private static ulong SettledOf(EscrowChannel? escrow) => escrow is null ? 0 : (ulong)UInt128.Min(escrow.Settled, Amount.MaxMicroUnits);
+    private static ulong GetSettled(EscrowChannel? escrow) => escrow is null ? 0 : (ulong)UInt128.Min(escrow.Settled, Amount.MaxMicroUnits);
 
-    private static string? Objection(EscrowChannel escrow, ReadOnlySpan<byte> payee, ReadOnlySpan<byte> token) =>
+    private static string? Validate(EscrowChannel escrow, ReadOnlySpan<byte> payee, ReadOnlySpan<byte> token) =>
         escrow switch
         {
             { Finalized: true } => "The channel is already closed, and channel IDs cannot be reused. Open a new channel with a new salt.",
@@ -235,10 +235,10 @@ internal sealed partial record PayeeChannelState
             _ => null,
         };
 
-    private string? Objection(PayeeChannelCommands.Open open, PaymentTerms own, EscrowChannel? escrow)
+    private string? Validate(PayeeChannelCommands.Open open, PaymentTerms localTerms, EscrowChannel? escrow)
     {
         var terms = open.Terms;
-        if (!ChannelIds.AreWellFormed(terms) || ChannelIds.ToId(ChannelIds.Of(terms)) != ChannelId)
+        if (!ChannelIds.AreWellFormed(terms) || ChannelIds.ToId(ChannelIds.Compute(terms)) != ChannelId)
         {
             return "The channel ID does not match the keccak256 hash of the channel's terms.";
         }
@@ -252,11 +252,11 @@ internal sealed partial record PayeeChannelState
         {
             _ when bound.Peer.ToString() != open.PayerPeerId.Value => "The identity binding does not belong to the calling peer.",
             _ when !bound.Address.Span.SequenceEqual(terms.Payer.Span) => "The payer's address does not match the identity binding.",
-            _ when !terms.Payee.Equals(own.Payee) => "The payee's address does not match this peer's wallet.",
-            _ when !terms.Token.Equals(own.Token) || !terms.Escrow.Equals(own.Escrow) || terms.ChainId != own.ChainId =>
+            _ when !terms.Payee.Equals(localTerms.Payee) => "The payee's address does not match this peer's wallet.",
+            _ when !terms.Token.Equals(localTerms.Token) || !terms.Escrow.Equals(localTerms.Escrow) || terms.ChainId != localTerms.ChainId =>
                 "The token, escrow and chain must match this peer's payment terms.",
             _ when terms.Domain != (uint)ChannelDomain.Native => "Channels between peers must use the native voucher domain.",
-            _ when terms.Currency != own.Currency => $"Unsupported currency: this peer accepts {own.Currency}.",
+            _ when terms.Currency != localTerms.Currency => $"Unsupported currency: this peer accepts {localTerms.Currency}.",
             _ when terms.DepositMicro == 0 => "The deposit must be greater than zero.",
             _ when escrow is not null => null,
             _ when open.RequiresEscrow => "The escrow has no channel with this ID. Open the channel in the escrow first, and wait for the transaction to be confirmed.",

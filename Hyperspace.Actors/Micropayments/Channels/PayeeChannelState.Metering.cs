@@ -8,18 +8,18 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed partial record PayeeChannelState
 {
     /// <summary>The amount of accepted vouchers that has not been spent.</summary>
-    public Amount Balance => Micro(AcceptedMicro - SpentMicro);
+    public Amount Balance => ToAmount(AcceptedMicro - SpentMicro);
 
     public PayeeDecision Decide(MeteringCommands.Meter meter)
     {
         if (Terms is null || meter.PayerId != PayerPeerId)
         {
-            return StrangerRefused();
+            return RefuseUnknownPayer();
         }
 
-        if (Objection(meter.StreamId, meter.Total, memo: null) is { } objection)
+        if (Validate(meter.StreamId, meter.Total, memo: null) is { } error)
         {
-            return objection;
+            return error;
         }
 
         var before = Requests.TryGet(meter.StreamId, out var metered) ? metered.PriceMicro : 0;
@@ -35,10 +35,10 @@ internal sealed partial record PayeeChannelState
 
         if (meter.Total.MicroUnits <= before)
         {
-            return new PayeeDecision(null, Accepted(meter.StreamId, repeated: true, wasDelivered: false));
+            return new PayeeDecision(null, CreateAcceptedReply(meter.StreamId, repeated: true, wasDelivered: false));
         }
 
-        if (Ended(meter.StreamId) is { } ended)
+        if (RefuseIfClosed(meter.StreamId) is { } ended)
         {
             return ended;
         }
@@ -49,13 +49,13 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 meter.StreamId,
                 ErrorCodes.PaymentInsufficient,
-                $"The stream needs {Micro(amount)} more, but the voucher balance is {Balance}. Send a voucher for at least {Micro(SpentMicro + amount)}.",
+                $"The stream needs {ToAmount(amount)} more, but the voucher balance is {Balance}. Send a voucher for at least {ToAmount(SpentMicro + amount)}.",
                 SpentMicro + amount
             );
         }
 
-        var happened = new PayeeChannelEvents.Metered(meter.StreamId, amount, meter.Total.MicroUnits, meter.Tool);
-        return new PayeeDecision(happened, Apply(happened).Accepted(meter.StreamId, repeated: false, wasDelivered: false));
+        var evt = new PayeeChannelEvents.Metered(meter.StreamId, amount, meter.Total.MicroUnits, meter.Tool);
+        return new PayeeDecision(evt, Apply(evt).CreateAcceptedReply(meter.StreamId, repeated: false, wasDelivered: false));
     }
 
     /// <summary>Returns the reply for a stream that is waiting for a sufficient balance, or null if the stream must keep waiting.</summary>
@@ -63,20 +63,20 @@ internal sealed partial record PayeeChannelState
     {
         if (Terms is null || wait.PayerId != PayerPeerId)
         {
-            return StrangerRefused().Reply;
+            return RefuseUnknownPayer().Reply;
         }
 
         return wait.Amount.Currency != Currency ? RefuseVoucher(null, ErrorCodes.ChannelRefused, $"Currency mismatch: the channel uses {Currency}.").Reply
-            : Balance >= wait.Amount ? Accepted("", repeated: true, wasDelivered: false)
-            : Ended(null)?.Reply;
+            : Balance >= wait.Amount ? CreateAcceptedReply("", repeated: true, wasDelivered: false)
+            : RefuseIfClosed(null)?.Reply;
     }
 
     /// <summary>Returns the reply for a stream that timed out while waiting for a sufficient balance.</summary>
-    public object Overdue(MeteringCommands.AwaitBalance wait) =>
+    public object GetTimeoutReply(MeteringCommands.AwaitBalance wait) =>
         RefuseVoucher(
             null,
             ErrorCodes.PaymentInsufficient,
-            $"The voucher balance is {Balance}, but {wait.Amount} is required. Send a voucher for at least {Micro(SpentMicro + wait.Amount.MicroUnits)}.",
+            $"The voucher balance is {Balance}, but {wait.Amount} is required. Send a voucher for at least {ToAmount(SpentMicro + wait.Amount.MicroUnits)}.",
             SpentMicro + wait.Amount.MicroUnits
         ).Reply;
 }

@@ -14,7 +14,7 @@ internal sealed partial record PayeeChannelState
             return NotFound();
         }
 
-        if (!Requests.TryGet(refund.RequestId, out var request) || request.IsVoided || refund.Amount != Micro(request.PriceMicro) || refund.Amount.IsZero)
+        if (!Requests.TryGet(refund.RequestId, out var request) || request.IsVoided || refund.Amount != ToAmount(request.PriceMicro) || refund.Amount.IsZero)
         {
             return Refuse(ErrorCodes.Conflict, "No payment of that amount was found for the call.");
         }
@@ -41,5 +41,5 @@ internal sealed partial record PayeeChannelState
     }
 
     /// <summary>Returns whether the payer's spending on served calls covers all of its refunds, including the specified refund.</summary>
-    public bool Covers(PayeeChannelCommands.Refund refund) => CallRefundsMicro + refund.Amount.MicroUnits <= ServedMicro;
+    public bool IsRefundCovered(PayeeChannelCommands.Refund refund) => CallRefundsMicro + refund.Amount.MicroUnits <= ServedMicro;
 }

@@ -13,12 +13,12 @@ internal sealed partial record PayeeChannelState
     {
         if (Terms is null || accept.PayerPeerId != PayerPeerId)
         {
-            return StrangerRefused();
+            return RefuseUnknownPayer();
         }
 
-        if ((Objection(accept.RequestId, accept.Price, accept.Memo) ?? Objection(accept.Voucher, accept.RequestId)) is { } objection)
+        if ((Validate(accept.RequestId, accept.Price, accept.Memo) ?? Validate(accept.Voucher, accept.RequestId)) is { } error)
         {
-            return objection;
+            return error;
         }
 
         var cumulative = accept.Voucher.CumulativeMicro;
@@ -26,7 +26,7 @@ internal sealed partial record PayeeChannelState
         {
             // A payment at one price cannot be reused for a more expensive call.
             return !before.IsVoided && before.CumulativeMicro == cumulative && accept.Price.MicroUnits <= before.PriceMicro
-                ? new PayeeDecision(null, Accepted(accept.RequestId, repeated: true, before.IsDelivered) with { WasPaidBeforeRecovery = !before.IsRecent })
+                ? new PayeeDecision(null, CreateAcceptedReply(accept.RequestId, repeated: true, before.IsDelivered) with { WasPaidBeforeRecovery = !before.IsPaidSinceRecovery })
                 : RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.Conflict,
@@ -36,14 +36,14 @@ internal sealed partial record PayeeChannelState
                 );
         }
 
-        if (Ended(accept.RequestId) is { } ended)
+        if (RefuseIfClosed(accept.RequestId) is { } ended)
         {
             return ended;
         }
 
         if (cumulative > DepositMicro)
         {
-            return OverDeposit(accept.RequestId, cumulative);
+            return RefuseOverDeposit(accept.RequestId, cumulative);
         }
 
         // Every amount is at most 2^53, so the sums cannot overflow.
@@ -54,15 +54,15 @@ internal sealed partial record PayeeChannelState
                 ? RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.PaymentStaleVoucher,
-                    $"The voucher amount {Micro(cumulative)} does not exceed the {Micro(AcceptedMicro)} already accepted. "
-                        + $"Sign a voucher for at least {Micro(required)}.",
+                    $"The voucher amount {ToAmount(cumulative)} does not exceed the {ToAmount(AcceptedMicro)} already accepted. "
+                        + $"Sign a voucher for at least {ToAmount(required)}.",
                     required
                 )
                 : RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.PaymentInsufficient,
-                    $"The request costs {accept.Price}, but the voucher provides a balance of only {Micro(balance)}. "
-                        + $"Sign a voucher for at least {Micro(required)}.",
+                    $"The request costs {accept.Price}, but the voucher provides a balance of only {ToAmount(balance)}. "
+                        + $"Sign a voucher for at least {ToAmount(required)}.",
                     required
                 );
         }
@@ -78,55 +78,55 @@ internal sealed partial record PayeeChannelState
             ForRun = accept.IsForToolRun,
             Tool = accept.Tool,
         };
-        return new PayeeDecision(taken, Apply(taken).Accepted(accept.RequestId, repeated: false, wasDelivered: false));
+        return new PayeeDecision(taken, Apply(taken).CreateAcceptedReply(accept.RequestId, repeated: false, wasDelivered: false));
     }
 
     public PayeeDecision Decide(PayeeChannelCommands.AddToBalance take)
     {
         if (Terms is null || take.PayerId != PayerPeerId)
         {
-            return StrangerRefused();
+            return RefuseUnknownPayer();
         }
 
-        if ((Objection(take.Voucher, requestId: null) ?? Ended(null)) is { } refused)
+        if ((Validate(take.Voucher, requestId: null) ?? RefuseIfClosed(null)) is { } refused)
         {
             return refused;
         }
 
         if (take.Voucher.CumulativeMicro <= AcceptedMicro)
         {
-            return new PayeeDecision(null, Accepted("", repeated: true, wasDelivered: false));
+            return new PayeeDecision(null, CreateAcceptedReply("", repeated: true, wasDelivered: false));
         }
 
         if (take.Voucher.CumulativeMicro > DepositMicro)
         {
-            return OverDeposit(null, take.Voucher.CumulativeMicro);
+            return RefuseOverDeposit(null, take.Voucher.CumulativeMicro);
         }
 
         var taken = new PayeeChannelEvents.VoucherTaken("", 0, take.Voucher.CumulativeMicro, take.Voucher.Signature);
-        return new PayeeDecision(taken, Apply(taken).Accepted("", repeated: false, wasDelivered: false));
+        return new PayeeDecision(taken, Apply(taken).CreateAcceptedReply("", repeated: false, wasDelivered: false));
     }
 
     public PayeeDecision Decide(PayeeChannelCommands.Spend spend)
     {
         if (Terms is null || spend.PayerId != PayerPeerId)
         {
-            return StrangerRefused();
+            return RefuseUnknownPayer();
         }
 
-        if (Objection(spend.RequestId, spend.Amount, spend.Memo) is { } objection)
+        if (Validate(spend.RequestId, spend.Amount, spend.Memo) is { } error)
         {
-            return objection;
+            return error;
         }
 
         if (Requests.TryGet(spend.RequestId, out var before))
         {
             return !before.IsVoided && spend.Amount.MicroUnits == before.PriceMicro
-                ? new PayeeDecision(null, Accepted(spend.RequestId, repeated: true, before.IsDelivered))
+                ? new PayeeDecision(null, CreateAcceptedReply(spend.RequestId, repeated: true, before.IsDelivered))
                 : RefuseVoucher(spend.RequestId, ErrorCodes.Conflict, "This request was already paid with a different amount, or was voided. Use a new request ID.");
         }
 
-        if (Ended(spend.RequestId) is { } ended)
+        if (RefuseIfClosed(spend.RequestId) is { } ended)
         {
             return ended;
         }
@@ -142,14 +142,14 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 spend.RequestId,
                 ErrorCodes.PaymentInsufficient,
-                $"The request costs {spend.Amount}, but the voucher balance is {Micro(AcceptedMicro - SpentMicro)}. "
-                    + $"Send a voucher for at least {Micro(required)}.",
+                $"The request costs {spend.Amount}, but the voucher balance is {ToAmount(AcceptedMicro - SpentMicro)}. "
+                    + $"Send a voucher for at least {ToAmount(required)}.",
                 required
             );
         }
 
         var spent = new PayeeChannelEvents.Spent(spend.RequestId, spend.Amount.MicroUnits, spend.Memo);
-        return new PayeeDecision(spent, Apply(spent).Accepted(spend.RequestId, repeated: false, wasDelivered: false));
+        return new PayeeDecision(spent, Apply(spent).CreateAcceptedReply(spend.RequestId, repeated: false, wasDelivered: false));
     }
 
     public PayeeDecision Decide(PayeeChannelCommands.Delivered delivered)
@@ -161,11 +161,11 @@ internal sealed partial record PayeeChannelState
 
         if (!Requests.TryGet(delivered.RequestId, out var request) || request.IsVoided || request.IsDelivered)
         {
-            return new PayeeDecision(null, View(delivered.RequestId));
+            return new PayeeDecision(null, ToView(delivered.RequestId));
         }
 
-        var happened = new PayeeChannelEvents.Delivered(delivered.RequestId) { Outcome = delivered.Outcome };
-        return new PayeeDecision(happened, Apply(happened).View(delivered.RequestId));
+        var evt = new PayeeChannelEvents.Delivered(delivered.RequestId) { Outcome = delivered.Outcome };
+        return new PayeeDecision(evt, Apply(evt).ToView(delivered.RequestId));
     }
 
     public PayeeDecision Decide(PayeeChannelCommands.Resolve resolve)
@@ -178,12 +178,12 @@ internal sealed partial record PayeeChannelState
         if (Requests.TryGet(resolve.RequestId, out var known))
         {
             // The payer records this reply as the final cost. If metering continued for an interrupted stream, the payer's later vouchers would be too low.
-            return new PayeeDecision(known.IsMetering ? new PayeeChannelEvents.MeteringEnded(resolve.RequestId) : null, View(resolve.RequestId));
+            return new PayeeDecision(known.IsMetering ? new PayeeChannelEvents.MeteringEnded(resolve.RequestId) : null, ToView(resolve.RequestId));
         }
 
-        if (resolve.RequestId.Length is 0 or > ChannelLimits.MaxRequestId)
+        if (resolve.RequestId.Length is 0 or > ChannelLimits.MaxRequestIdLength)
         {
-            return Refuse(ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestId} characters long.");
+            return Refuse(ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestIdLength} characters long.");
         }
 
         if (VoidedSinceVoucher >= ChannelLimits.MaxVoidedPerVoucher)
@@ -192,13 +192,13 @@ internal sealed partial record PayeeChannelState
         }
 
         var voided = new PayeeChannelEvents.Voided(resolve.RequestId);
-        return new PayeeDecision(voided, Apply(voided).View(resolve.RequestId));
+        return new PayeeDecision(voided, Apply(voided).ToView(resolve.RequestId));
     }
 
-    private PayeeDecision? Objection(string requestId, Amount price, string? memo) =>
-        requestId.Length is 0 or > ChannelLimits.MaxRequestId
-            ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestId} characters long.")
-        : memo?.Length > ChannelLimits.MaxMemo ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemo} characters long.")
+    private PayeeDecision? Validate(string requestId, Amount price, string? memo) =>
+        requestId.Length is 0 or > ChannelLimits.MaxRequestIdLength
+            ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestIdLength} characters long.")
+        : memo?.Length > ChannelLimits.MaxMemoLength ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemoLength} characters long.")
         : price.Currency != Currency
             ? RefuseVoucher(
                 requestId,
@@ -207,7 +207,7 @@ internal sealed partial record PayeeChannelState
             )
         : null;
 
-    private PayeeDecision? Objection(Voucher voucher, string? requestId) =>
+    private PayeeDecision? Validate(Voucher voucher, string? requestId) =>
         _isSigned!.Value(voucher)
             ? null
             : RefuseVoucher(
@@ -218,7 +218,7 @@ internal sealed partial record PayeeChannelState
             );
 
     /// <summary>Returns a refusal if the channel is closing, is closed, or has a pending on-chain close request. Otherwise returns null.</summary>
-    private PayeeDecision? Ended(string? requestId) =>
+    private PayeeDecision? RefuseIfClosed(string? requestId) =>
         Phase != ChannelPhase.Open ? RefuseVoucher(requestId, ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel.")
         : CloseRequestedAt > 0
             ? RefuseVoucher(
@@ -228,13 +228,13 @@ internal sealed partial record PayeeChannelState
             )
         : null;
 
-    private PayeeDecision OverDeposit(string? requestId, ulong cumulativeMicro) =>
+    private PayeeDecision RefuseOverDeposit(string? requestId, ulong cumulativeMicro) =>
         RefuseVoucher(
             requestId,
             ErrorCodes.PaymentOverDeposit,
-            $"The voucher amount {Micro(cumulativeMicro)} exceeds the channel's deposit of {Micro(DepositMicro)}. Top up the channel first."
+            $"The voucher amount {ToAmount(cumulativeMicro)} exceeds the channel's deposit of {ToAmount(DepositMicro)}. Top up the channel first."
         );
 
-    private VoucherAccepted Accepted(string requestId, bool repeated, bool wasDelivered) =>
-        new(ChannelId, requestId, Micro(AcceptedMicro), Micro(SpentMicro), repeated, wasDelivered);
+    private VoucherAccepted CreateAcceptedReply(string requestId, bool repeated, bool wasDelivered) =>
+        new(ChannelId, requestId, ToAmount(AcceptedMicro), ToAmount(SpentMicro), repeated, wasDelivered);
 }

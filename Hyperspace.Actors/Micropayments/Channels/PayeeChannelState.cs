@@ -11,8 +11,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// payer's balance. A request is paid at most once, and a rejected voucher changes nothing. This type is immutable and does no I/O.
 /// </summary>
 /// <param name="ChannelId">The channel ID.</param>
-/// <param name="Checks">A custom voucher verifier, or null to verify signatures.</param>
-internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChecks? Checks = null)
+/// <param name="VerifierFactory">A custom voucher verifier, or null to verify signatures.</param>
+internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFactory? VerifierFactory = null)
 {
     private readonly Lazy<Func<Voucher, bool>>? _isSigned;
 
@@ -28,7 +28,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChe
             _isSigned = value is null
                 ? null
                 : new(() =>
-                    Checks is { } checks ? checks(ChannelIds.ToBytes(ChannelId), value) : new VoucherVerifier(ChannelIds.ToBytes(ChannelId), value).IsSigned
+                    VerifierFactory is { } factory ? factory(ChannelIds.ToBytes(ChannelId), value) : new VoucherVerifier(ChannelIds.ToBytes(ChannelId), value).IsSigned
                 );
         }
     }
@@ -67,7 +67,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChe
     public int ClosingAttempts { get; init; }
 
     /// <summary>The reason that the close transaction failed, or null if it has not failed.</summary>
-    public string? ClosingProblem { get; init; }
+    public string? CloseError { get; init; }
 
     public ulong RefundedMicro { get; init; }
 
@@ -84,7 +84,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChe
 
     private Currency Currency => Terms is null ? Currency.Usdc : Currency.Parse(Terms.Currency);
 
-    public PayeeDecision Decide(PayeeChannelCommands.Get get) => Terms is null ? NotFound() : new PayeeDecision(null, View(get.RequestId));
+    public PayeeDecision Decide(PayeeChannelCommands.Get get) => Terms is null ? NotFound() : new PayeeDecision(null, ToView(get.RequestId));
 
     public PayeeDecision Decide(PayeeChannelCommands.GetHighestVoucher _) =>
         Terms is null
@@ -108,8 +108,8 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChe
                 )
             );
 
-    public PayeeChannelState Apply(object happened) =>
-        happened switch
+    public PayeeChannelState Apply(object evt) =>
+        evt switch
         {
             PayeeChannelEvents.Opened e => this with
             {
@@ -140,7 +140,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChe
             {
                 SpentMicro = SpentMicro + e.AmountMicro,
                 ServedMicro = ServedMicro + e.AmountMicro,
-                Requests = Requests.With(e.StreamId, new PayeeRequest(e.TotalMicro, AcceptedMicro, IsDelivered: false) { IsMetering = true }, goesOn: true),
+                Requests = Requests.With(e.StreamId, new PayeeRequest(e.TotalMicro, AcceptedMicro, IsDelivered: false) { IsMetering = true }, isActive: true),
             },
             PayeeChannelEvents.MeteringEnded e => Requests.TryGet(e.StreamId, out var stream)
                 ? this with
@@ -181,61 +181,61 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChe
                 Phase = ChannelPhase.Closing,
                 FinalMicro = e.FinalMicro,
                 FinalSignature = e.Signature,
-                ClosingProblem = null,
+                CloseError = null,
                 ClosingAttempts = ClosingAttempts + 1,
             },
-            PayeeChannelEvents.ClosingFailed e => this with { ClosingProblem = e.Reason },
+            PayeeChannelEvents.ClosingFailed e => this with { CloseError = e.Reason },
             PayeeChannelEvents.Closed e => this with
             {
                 Phase = ChannelPhase.Closed,
                 SettledMicro = e.SettledMicro,
                 RefundedMicro = e.RefundedMicro,
-                ClosingProblem = null,
+                CloseError = null,
             },
             ChannelBatch batch => batch.Events.Aggregate(this, (state, e) => state.Apply(e)),
-            _ => throw new ArgumentException($"Unexpected event {happened.GetType().Name} for a payee channel.", nameof(happened)),
+            _ => throw new ArgumentException($"Unexpected event {evt.GetType().Name} for a payee channel.", nameof(evt)),
         };
 
     /// <summary>Whether any calls paid over this channel are still running. Running calls are tracked only while the actor is in memory.</summary>
-    public bool HasRuns => Requests.OldestFirst.Any(r => r.Value is { ForRun: true, IsRecent: true, IsDelivered: false });
+    public bool HasRunningCalls => Requests.OldestFirst.Any(r => r.Value is { ForRun: true, IsPaidSinceRecovery: true, IsDelivered: false });
 
-    public PayeeChannelView View(string? requestId = null)
+    public PayeeChannelView ToView(string? requestId = null)
     {
         var paid = requestId is not null && Requests.TryGet(requestId, out var request) && !request.IsVoided ? request : null;
         return new PayeeChannelView(
             ChannelId,
             PayerPeerId,
             Terms is not null && Phase == ChannelPhase.Open && CloseRequestedAt == 0,
-            Micro(DepositMicro),
-            Micro(AcceptedMicro),
-            Micro(SpentMicro),
+            ToAmount(DepositMicro),
+            ToAmount(AcceptedMicro),
+            ToAmount(SpentMicro),
             Vouchers,
             paid is not null,
-            Micro(paid?.PriceMicro ?? 0)
+            ToAmount(paid?.PriceMicro ?? 0)
         )
         {
             Phase = Phase,
             OnChain = OnChain,
             ChainId = Terms?.ChainId ?? 0,
             CloseRequestedAt = CloseRequestedAt,
-            Settled = Micro(SettledMicro),
-            Refunded = Micro(RefundedMicro),
-            CallRefunds = Micro(CallRefundsMicro),
+            Settled = ToAmount(SettledMicro),
+            Refunded = ToAmount(RefundedMicro),
+            CallRefunds = ToAmount(CallRefundsMicro),
             RequestRefund = paid?.Refund?.ToByteArray(),
-            RequestRunning = paid is { ForRun: true, IsRecent: true, IsDelivered: false },
-            RequestLost = paid is { ForRun: true, IsRecent: false, IsDelivered: false },
+            RequestRunning = paid is { ForRun: true, IsPaidSinceRecovery: true, IsDelivered: false },
+            RequestLost = paid is { ForRun: true, IsPaidSinceRecovery: false, IsDelivered: false },
         };
     }
 
     private static PayeeDecision Refuse(string code, string message) => new(null, new Refusal(code, message));
 
     private PayeeDecision RefuseVoucher(string? requestId, string code, string message, ulong? requiredMicro = null) =>
-        new(null, new VoucherRefused(ChannelId, code, message, View(requestId), requiredMicro is { } required ? Micro(required) : null));
+        new(null, new VoucherRefused(ChannelId, code, message, ToView(requestId), requiredMicro is { } required ? ToAmount(required) : null));
 
-    private PayeeDecision StrangerRefused() =>
+    private PayeeDecision RefuseUnknownPayer() =>
         new(null, new VoucherRefused(ChannelId, ErrorCodes.ChannelNotFound, "This payer has no channel with this ID. Open a channel first.", null));
 
     private static PayeeDecision NotFound() => Refuse(ErrorCodes.ChannelNotFound, "This peer has no channel with this ID. Open a channel with channel.open.");
 
-    private Amount Micro(ulong micro) => new(micro, Currency);
+    private Amount ToAmount(ulong micro) => new(micro, Currency);
 }

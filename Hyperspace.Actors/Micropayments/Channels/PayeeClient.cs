@@ -16,7 +16,7 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
     /// Requests the payee's payment terms for a chain, or its preferred terms if the chain ID is 0. If a channels query is specified, the reply also includes
     /// this peer's channels.
     /// </summary>
-    public Task<(ChannelTermsReply? Reply, string? Failure)> TermsAsync(string payeePeerId, string currency, ulong chainId, ChannelsQuery? channels = null) =>
+    public Task<(ChannelTermsReply? Reply, string? Failure)> GetTermsAsync(string payeePeerId, string currency, ulong chainId, ChannelsQuery? channels = null) =>
         CallAsync(
             payeePeerId,
             RpcMethods.ChannelTerms,
@@ -44,7 +44,7 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
         );
 
     /// <summary>Queries whether a request was paid. The payee voids an unpaid request, so that it cannot be paid later.</summary>
-    public Task<(ChannelStanding? Reply, string? Failure)> StatusAsync(string payeePeerId, byte[] channelId, string requestId) =>
+    public Task<(ChannelStanding? Reply, string? Failure)> GetStatusAsync(string payeePeerId, byte[] channelId, string requestId) =>
         CallAsync(
             payeePeerId,
             RpcMethods.ChannelStatus,

@@ -8,26 +8,26 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Direct payments to the payee, and closing the channel.</content>
 internal sealed partial class PayerChannelActor
 {
-    private readonly List<IActorRef> _closers = [];
+    private readonly List<IActorRef> _closeWaiters = [];
     private bool _isCallingClose;
 
-    private void CommandsOfClosing()
+    private void RegisterCloseHandlers()
     {
-        Command(OnceReconciled<PayerChannelCommands.Close>(Close));
-        Command<CloseAnswered>(OnClose);
-        Command<ReplacedCloseAnswered>(OnClose);
+        Command(AfterReconciliation<PayerChannelCommands.Close>(Close));
+        Command<CloseReplied>(OnClose);
+        Command<ReplacedCloseReplied>(OnClose);
         Command<RetryClose>(_ => ResumeClosing());
     }
 
     private void Send(PayerChannelCommands.Send send)
     {
-        if (State.Terms is not { } terms || !State.Is(send.ChannelId))
+        if (State.Terms is not { } terms || !State.IsOpenChannel(send.ChannelId))
         {
             Sender.Tell(PayerChannelState.NotOpen);
             return;
         }
 
-        var own = new PaymentTerms
+        var paymentTerms = new PaymentTerms
         {
             Payee = terms.Payee,
             Token = terms.Token,
@@ -37,7 +37,7 @@ internal sealed partial class PayerChannelActor
         };
         var (self, pay) = (
             Self,
-            new PayerChannelCommands.Pay(send.ChannelKey, send.RequestId, send.Amount, own, new IdentityBinding(), send.SessionId, send.Memo)
+            new PayerChannelCommands.Pay(send.ChannelKey, send.RequestId, send.Amount, paymentTerms, new IdentityBinding(), send.SessionId, send.Memo)
             {
                 IsDepositOnly = true,
             }
@@ -46,16 +46,16 @@ internal sealed partial class PayerChannelActor
         // A request that already has a voucher is not paid again, so it needs no budget. Repeat never signs a new voucher.
         var sending =
             send.SessionId is null ? SendAsync(self, pay, pay)
-            : State.VoucherOf(send.RequestId) is { } known
+            : State.FindVoucher(send.RequestId) is { } known
                 ? known.PriceMicro == send.Amount.MicroUnits ? SendAsync(self, pay, new PayerChannelCommands.GetVoucher(send.ChannelKey, send.RequestId))
-                    : Task.FromResult<object>(PayerChannelState.OtherPrice(send.RequestId))
+                    : Task.FromResult<object>(PayerChannelState.PriceMismatch(send.RequestId))
             : new SessionPayment(send, _registry, _payer.Time, PayAsync).RunAsync();
         sending.PipeTo(Sender, Self);
 
         Task<object> PayAsync(string requestId)
         {
-            var own = pay with { RequestId = requestId };
-            return SendAsync(self, own, own);
+            var paymentTerms = pay with { RequestId = requestId };
+            return SendAsync(self, paymentTerms, paymentTerms);
         }
     }
 
@@ -69,7 +69,7 @@ internal sealed partial class PayerChannelActor
     {
         try
         {
-            if (await self.Ask<object>(sign, _payer.Times.MaxWait + ChannelLimits.AskTimeout).ConfigureAwait(false) is not VoucherSigned signed)
+            if (await self.Ask<object>(sign, _payer.Timeouts.QueueTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false) is not VoucherSigned signed)
             {
                 return new Refusal(
                     ErrorCodes.PaymentOverDeposit,
@@ -96,7 +96,7 @@ internal sealed partial class PayerChannelActor
             {
                 PaymentStatus { Outcome: PaymentOutcome.Refused } when reply is { RefusedCode.Length: > 0 and <= 64 } => new Refusal(
                     reply.RefusedCode,
-                    $"The payee rejected the payment: {Cut(reply.RefusedMessage)}"
+                    $"The payee rejected the payment: {Truncate(reply.RefusedMessage)}"
                 ),
                 PaymentStatus => status,
                 _ => Pending,
@@ -124,10 +124,10 @@ internal sealed partial class PayerChannelActor
         }
 
         var sender = Sender;
-        _closers.Add(sender);
-        Commit(begun, CloseWhenLanded, refused =>
+        _closeWaiters.Add(sender);
+        Commit(begun, CloseWhenDrained, refused =>
         {
-            _closers.Remove(sender);
+            _closeWaiters.Remove(sender);
             sender.Tell(refused);
         });
     }
@@ -140,18 +140,18 @@ internal sealed partial class PayerChannelActor
         }
         else
         {
-            CloseWhenLanded();
+            CloseWhenDrained();
         }
     }
 
     /// <summary>Sends the final voucher if the channel is closing and no vouchers are in flight.</summary>
-    private void CloseWhenLanded()
+    private void CloseWhenDrained()
     {
         if (State is { IsClosing: true, Terms: { } terms, InFlight.IsEmpty: true } && _isReconciled && !_isCallingClose)
         {
             _isCallingClose = true;
             RefuseWaiting(new Refusal(ErrorCodes.ChannelNotFound, "The channel is closing. Try again after it has closed, and a new channel will be opened."));
-            CallCloseAsync(State.Payee, State.InUse).PipeTo(Self, failure: e => new CloseAnswered(null, e.Message));
+            CallCloseAsync(State.Payee, State.CurrentChannel).PipeTo(Self, failure: e => new CloseReplied(null, e.Message));
         }
     }
 
@@ -163,15 +163,15 @@ internal sealed partial class PayerChannelActor
             .PipeTo(
                 Self,
                 replyTo,
-                success: answered => new ReplacedCloseAnswered(replaced, answered),
-                failure: e => new ReplacedCloseAnswered(replaced, new CloseAnswered(null, e.Message))
+                success: response => new ReplacedCloseReplied(replaced, response),
+                failure: e => new ReplacedCloseReplied(replaced, new CloseReplied(null, e.Message))
             );
 
-    private void OnClose(ReplacedCloseAnswered answered)
+    private void OnClose(ReplacedCloseReplied response)
     {
-        var (id, reply) = (ChannelIds.ToId(ChannelIds.Of(answered.Replaced.Terms)), answered.Answer.Reply);
-        PayerChannelView View() => State.History().Channels.First(c => c.ChannelId == id);
-        if (reply?.Standing is { } standing && PayerChannelState.End(answered.Replaced, standing) is { } closed)
+        var (id, reply) = (ChannelIds.ToId(ChannelIds.Compute(response.Replaced.Terms)), response.Response.Reply);
+        PayerChannelView View() => State.GetHistory().Channels.First(c => c.ChannelId == id);
+        if (reply?.Standing is { } standing && PayerChannelState.DecideClosed(response.Replaced, standing) is { } closed)
         {
             var sender = Sender;
             Commit(State.FindReplaced(id) is null ? null : closed, () => sender.Tell(View()), sender.Tell);
@@ -181,8 +181,8 @@ internal sealed partial class PayerChannelActor
         Sender.Tell(
             reply switch
             {
-                null => new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. Try again. {answered.Answer.Failure}"),
-                { RefusedCode.Length: > 0 } => new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to close the channel: {Cut(reply.RefusedMessage)}"),
+                null => new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. Try again. {response.Response.Failure}"),
+                { RefusedCode.Length: > 0 } => new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to close the channel: {Truncate(reply.RefusedMessage)}"),
 
                 // The close is pending on chain. Reply now, and poll the payee until the close is final.
                 _ => View() with { Phase = ChannelPhase.Closing },
@@ -190,7 +190,7 @@ internal sealed partial class PayerChannelActor
         );
         if (reply is { RefusedCode.Length: 0 })
         {
-            Timers.StartSingleTimer(id, new PayerChannelCommands.Close(State.ChannelKey, id), ChannelLimits.RetryClose);
+            Timers.StartSingleTimer(id, new PayerChannelCommands.Close(State.ChannelKey, id), ChannelLimits.CloseRetryDelay);
         }
     }
 
@@ -198,23 +198,23 @@ internal sealed partial class PayerChannelActor
     /// Sends the final voucher to the payee. If the payee reports more spending (within the signed amount) or more refunds than the payer recorded, retries
     /// once with the corrected amount.
     /// </summary>
-    private async Task<CloseAnswered> CallCloseAsync(string payee, EarlierChannel channel)
+    private async Task<CloseReplied> CallCloseAsync(string payee, EarlierChannel channel)
     {
-        var final = channel.FinalMicro(0, 0);
+        var final = channel.GetFinalMicro(0, 0);
         var (reply, failure) = await _payer.Payees.CloseAsync(payee, _signer.Sign(channel.Terms, final), channel.CallRefundsMicro).ConfigureAwait(false);
         if (
             reply is { RefusedCode: ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentStaleVoucher, Standing: { Known: true } standing }
-            && channel.FinalMicro(Math.Max(standing.SpentMicro, standing.SettledMicro), standing.CallRefundsMicro) is var better
-            && better != final
+            && channel.GetFinalMicro(Math.Max(standing.SpentMicro, standing.SettledMicro), standing.CallRefundsMicro) is var corrected
+            && corrected != final
         )
         {
-            (reply, failure) = await _payer.Payees.CloseAsync(payee, _signer.Sign(channel.Terms, better), standing.CallRefundsMicro).ConfigureAwait(false);
+            (reply, failure) = await _payer.Payees.CloseAsync(payee, _signer.Sign(channel.Terms, corrected), standing.CallRefundsMicro).ConfigureAwait(false);
         }
 
-        return new CloseAnswered(reply, failure);
+        return new CloseReplied(reply, failure);
     }
 
-    private void OnClose(CloseAnswered answered)
+    private void OnClose(CloseReplied response)
     {
         _isCallingClose = false;
         ChannelFaults.Hit(ChannelFaults.PayerCloseAnswered);
@@ -223,13 +223,13 @@ internal sealed partial class PayerChannelActor
             return;
         }
 
-        if (answered.Reply?.Standing is { } standing && State.End(standing) is { } closed)
+        if (response.Reply?.Standing is { } standing && State.DecideClosed(standing) is { } closed)
         {
             // The payee may have closed the channel unilaterally.
             Commit(
                 State.IsClosing ? closed : new ChannelBatch([new PayerChannelEvents.ClosingBegun(), closed]),
-                () => TellAll(_closers, State.History().Channels.Last(c => c.Phase == ChannelPhase.Closed)),
-                failed => TellAll(_closers, failed)
+                () => ReplyToAll(_closeWaiters, State.GetHistory().Channels.Last(c => c.Phase == ChannelPhase.Closed)),
+                failed => ReplyToAll(_closeWaiters, failed)
             );
             return;
         }
@@ -239,36 +239,36 @@ internal sealed partial class PayerChannelActor
             return;
         }
 
-        if (answered.Reply is { RefusedCode.Length: > 0 } refused)
+        if (response.Reply is { RefusedCode.Length: > 0 } refused)
         {
-            var reason = Cut(refused.RefusedMessage);
+            var reason = Truncate(refused.RefusedMessage);
             Commit(
                 new PayerChannelEvents.ClosingRefused(reason),
-                () => TellAll(_closers, new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to close the channel: {reason}")),
-                failed => TellAll(_closers, failed)
+                () => ReplyToAll(_closeWaiters, new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to close the channel: {reason}")),
+                failed => ReplyToAll(_closeWaiters, failed)
             );
             return;
         }
 
         // The close is pending on chain or the payee is unreachable. Retry in the background.
-        TellAll(
-            _closers,
-            answered.Reply is null
-                ? new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. The request will be retried automatically. {answered.Failure}")
-                : State.View()
+        ReplyToAll(
+            _closeWaiters,
+            response.Reply is null
+                ? new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. The request will be retried automatically. {response.Failure}")
+                : State.ToView()
         );
-        Retry(new RetryClose());
+        ScheduleRetry(new RetryClose());
     }
 
-    private static void TellAll(List<IActorRef> waiting, object reply)
+    private static void ReplyToAll(List<IActorRef> waiting, object reply)
     {
         waiting.ForEach(sender => sender.Tell(reply));
         waiting.Clear();
     }
 
-    private sealed record CloseAnswered(ChannelReply? Reply, string? Failure);
+    private sealed record CloseReplied(ChannelReply? Reply, string? Failure);
 
-    private sealed record ReplacedCloseAnswered(EarlierChannel Replaced, CloseAnswered Answer);
+    private sealed record ReplacedCloseReplied(EarlierChannel Replaced, CloseReplied Response);
 
     private sealed record RetryClose : INotInfluenceReceiveTimeout;
 }

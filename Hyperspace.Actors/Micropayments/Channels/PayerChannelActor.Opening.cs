@@ -10,109 +10,109 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Opens the channel at the payee, either on request or for a payment that has no channel yet.</content>
 internal sealed partial class PayerChannelActor
 {
-    private readonly List<IActorRef> _openers = [];
-    private bool _opening;
-    private bool _isRaising;
+    private readonly List<IActorRef> _openWaiters = [];
+    private bool _isOpening;
+    private bool _isAutoTopUp;
 
-    private void CommandsOfOpening()
+    private void RegisterOpenHandlers()
     {
-        Command(OnceReconciled<PayerChannelCommands.Open>(Open));
+        Command(AfterReconciliation<PayerChannelCommands.Open>(Open));
         Command<TermsReceived>(Propose);
         Command<CreditReceived>(credit =>
         {
-            _opening = false;
-            Next(credit);
+            _isOpening = false;
+            ProcessQueue(credit);
         });
         Command<Opened>(_ =>
         {
             ChannelFaults.Hit(ChannelFaults.PayerOpenAnswered);
             _retryAfter = TimeSpan.Zero;
-            Commit(new PayerChannelEvents.Confirmed(), () => OpeningEnded(State.View()), OpeningEnded);
+            Commit(new PayerChannelEvents.Confirmed(), () => CompleteOpening(State.ToView()), CompleteOpening);
         });
-        Command<NotOpened>(NotOpen);
+        Command<OpenFailed>(OnOpenFailed);
         Command<RetryOpening>(_ => ResumeOpening());
     }
 
     /// <summary>Resumes an interrupted open of a funded channel, because its deposit may already be in the escrow.</summary>
     private void ResumeOpening()
     {
-        if (State is { Terms: not null, IsOpen: false, Funded: true } && !_opening)
+        if (State is { Terms: not null, IsOpen: false, Funded: true } && !_isOpening)
         {
-            _opening = true;
+            _isOpening = true;
             CallOpen();
         }
     }
 
-    private async Task<object> CreditAsync(PayerChannelCommands.Pay pay) =>
-        await _payer.Payees.TermsAsync(State.Payee, pay.Terms.Currency, pay.Terms.ChainId).ConfigureAwait(false) switch
+    private async Task<object> GetCreditAsync(PayerChannelCommands.Pay pay) =>
+        await _payer.Payees.GetTermsAsync(State.Payee, pay.Terms.Currency, pay.Terms.ChainId).ConfigureAwait(false) switch
         {
             ({ } reply, _) => new CreditReceived(reply.Credit),
-            (null, var failure) => new NotOpened(
+            (null, var failure) => new OpenFailed(
                 new Refusal(ErrorCodes.PeerUnreachable, $"Could not get the available credit from the payee: {failure} Nothing was signed. Try again."),
-                ByPayee: false
+                IsRefusedByPayee: false
             ),
         };
 
     /// <summary>Tops up the deposit or opens a channel for the first queued payment. Returns a refusal if neither is possible.</summary>
-    private Refusal? MakeRoom(PayerChannelCommands.Pay pay, CreditReceived credit)
+    private Refusal? OpenOrTopUp(PayerChannelCommands.Pay pay, CreditReceived credit)
     {
-        var (happened, refusal) = State.MakeRoom(pay, credit.Credit, _payer.Identity.Wallet.Address.Span, _payer.NewSalt(), _payer.DepositMicro);
+        var (evt, refusal) = State.DecideOpenOrTopUp(pay, credit.Credit, _payer.Identity.Wallet.Address.Span, _payer.NewSalt(), _payer.DepositMicro);
         if (refusal is not null)
         {
             return refusal;
         }
 
-        _opening = true;
-        if (happened is PayerChannelEvents.Proposed)
+        _isOpening = true;
+        if (evt is PayerChannelEvents.Proposed)
         {
-            Commit(happened, CallOpen, OpeningEnded);
+            Commit(evt, CallOpen, CompleteOpening);
         }
         else
         {
-            _isRaising = true;
-            Commit(happened, ResumeTopUp, Raised);
+            _isAutoTopUp = true;
+            Commit(evt, ResumeTopUp, CompleteAutoTopUp);
         }
 
         return null;
     }
 
     /// <summary>Completes a top-up that was started for queued payments, with either the channel's view or a refusal.</summary>
-    private void Raised(object outcome)
+    private void CompleteAutoTopUp(object outcome)
     {
-        if (_isRaising)
+        if (_isAutoTopUp)
         {
-            _isRaising = false;
-            OpeningEnded(outcome);
+            _isAutoTopUp = false;
+            CompleteOpening(outcome);
         }
     }
 
     private void Open(PayerChannelCommands.Open open)
     {
-        var refusal = _opening
+        var refusal = _isOpening
             ? new Refusal(ErrorCodes.Conflict, "A channel to this payee is already being opened. List the channels again shortly.")
-            : State.CheckOpening(open);
+            : State.ValidateOpen(open);
         if (refusal is not null)
         {
             Sender.Tell(refusal);
             return;
         }
 
-        _opening = true;
-        _openers.Add(Sender);
-        TermsAsync(open).PipeTo(Self);
+        _isOpening = true;
+        _openWaiters.Add(Sender);
+        GetTermsAsync(open).PipeTo(Self);
     }
 
-    private async Task<object> TermsAsync(PayerChannelCommands.Open open) =>
-        await _payer.Payees.TermsAsync(State.Payee, open.Deposit.Currency.Code, open.ChainId ?? 0).ConfigureAwait(false) switch
+    private async Task<object> GetTermsAsync(PayerChannelCommands.Open open) =>
+        await _payer.Payees.GetTermsAsync(State.Payee, open.Deposit.Currency.Code, open.ChainId ?? 0).ConfigureAwait(false) switch
         {
             ({ Terms: { } terms, Binding: { } binding } reply, _) => new TermsReceived(open, terms, binding, reply.Credit),
-            ({ } refused, _) => new NotOpened(
-                new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to provide payment terms: {Cut(refused.RefusedMessage)}"),
-                ByPayee: false
+            ({ } refused, _) => new OpenFailed(
+                new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to provide payment terms: {Truncate(refused.RefusedMessage)}"),
+                IsRefusedByPayee: false
             ),
-            (null, var failure) => new NotOpened(
+            (null, var failure) => new OpenFailed(
                 new Refusal(ErrorCodes.PeerUnreachable, $"Could not get the payment terms from the payee: {failure} Nothing was signed. Try again."),
-                ByPayee: false
+                IsRefusedByPayee: false
             ),
         };
 
@@ -128,11 +128,11 @@ internal sealed partial class PayerChannelActor
         );
         if (refusal is not null)
         {
-            NotOpen(new NotOpened(refusal, ByPayee: false));
+            OnOpenFailed(new OpenFailed(refusal, IsRefusedByPayee: false));
         }
         else
         {
-            Commit(proposed, CallOpen, OpeningEnded);
+            Commit(proposed, CallOpen, CompleteOpening);
         }
     }
 
@@ -140,9 +140,9 @@ internal sealed partial class PayerChannelActor
     {
         var (list, key, terms, funded) = (_registry.Get<ActorKeys.Channels>(), State.ChannelKey, State.Terms!, State.Funded);
         OpenAsync(list, key, terms, funded)
-            .PipeTo(Self, failure: e => new NotOpened(
+            .PipeTo(Self, failure: e => new OpenFailed(
                 new Refusal(ErrorCodes.Internal, $"The channel could not be opened: {e.Message} Nothing was signed. Try again."),
-                ByPayee: false
+                IsRefusedByPayee: false
             ));
     }
 
@@ -152,69 +152,69 @@ internal sealed partial class PayerChannelActor
         {
             if (await list.Ask<object>(new ChannelListCommands.AddPayer(key), ChannelLimits.AskTimeout).ConfigureAwait(false) is Refusal unlisted)
             {
-                return new NotOpened(unlisted, ByPayee: false);
+                return new OpenFailed(unlisted, IsRefusedByPayee: false);
             }
         }
         catch (AskTimeoutException)
         {
-            return new NotOpened(
+            return new OpenFailed(
                 new Refusal(ErrorCodes.Timeout, "The request to the channel list timed out. Nothing was signed. Try again."),
-                ByPayee: false
+                IsRefusedByPayee: false
             );
         }
 
         if (funded && await _payer.Escrow.OpenAsync(terms).ConfigureAwait(false) is { } unfunded)
         {
-            return new NotOpened(unfunded, ByPayee: false, IsUnfunded: EscrowTransactions.IsFinal(unfunded));
+            return new OpenFailed(unfunded, IsRefusedByPayee: false, IsUnfunded: EscrowTransactions.IsFinal(unfunded));
         }
 
         ChannelFaults.Hit(ChannelFaults.PayerFunded);
         return await _payer.Payees.OpenAsync(key.PayeePeerId, terms, _payer.Identity.Binding, funded).ConfigureAwait(false) switch
         {
             ({ Standing: { Known: true, Open: true } }, _) => new Opened(),
-            ({ } refused, _) => new NotOpened(
-                new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to open a channel: {Cut(refused.RefusedMessage)} Nothing was signed."),
-                ByPayee: true
+            ({ } refused, _) => new OpenFailed(
+                new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to open a channel: {Truncate(refused.RefusedMessage)} Nothing was signed."),
+                IsRefusedByPayee: true
             ),
-            (null, var failure) => new NotOpened(
+            (null, var failure) => new OpenFailed(
                 new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to open a channel: {failure} Nothing was signed. Try again."),
-                ByPayee: false
+                IsRefusedByPayee: false
             ),
         };
     }
 
-    private void NotOpen(NotOpened failed)
+    private void OnOpenFailed(OpenFailed failed)
     {
         if (State.Funded && !State.IsOpen && !failed.IsUnfunded)
         {
             // The deposit is in the escrow or may be soon, so retry until the payee opens the channel.
-            OpeningEnded(failed.Refusal);
-            Retry(new RetryOpening());
+            CompleteOpening(failed.Refusal);
+            ScheduleRetry(new RetryOpening());
         }
-        else if ((failed.ByPayee || failed.IsUnfunded) && State.Terms is not null)
+        else if ((failed.IsRefusedByPayee || failed.IsUnfunded) && State.Terms is not null)
         {
-            Commit(new PayerChannelEvents.Withdrawn(), () => OpeningEnded(failed.Refusal), OpeningEnded);
+            Commit(new PayerChannelEvents.Withdrawn(), () => CompleteOpening(failed.Refusal), CompleteOpening);
         }
         else
         {
-            OpeningEnded(failed.Refusal);
+            CompleteOpening(failed.Refusal);
         }
     }
 
-    private void OpeningEnded(object outcome)
+    private void CompleteOpening(object outcome)
     {
-        _opening = false;
-        _openers.ForEach(opener => opener.Tell(outcome));
-        _openers.Clear();
+        _isOpening = false;
+        _openWaiters.ForEach(opener => opener.Tell(outcome));
+        _openWaiters.Clear();
         if (outcome is Refusal refusal)
         {
             RefuseWaiting(refusal);
         }
 
-        Next();
+        ProcessQueue();
     }
 
-    private static string Cut(string text) => Truncation.ToLength(text, 500);
+    private static string Truncate(string text) => Truncation.ToLength(text, 500);
 
     private sealed record TermsReceived(PayerChannelCommands.Open Open, PaymentTerms Terms, IdentityBinding Binding, PeerCredit? Credit);
 
@@ -223,7 +223,7 @@ internal sealed partial class PayerChannelActor
 
     private sealed record Opened;
 
-    private sealed record NotOpened(Refusal Refusal, bool ByPayee, bool IsUnfunded = false);
+    private sealed record OpenFailed(Refusal Refusal, bool IsRefusedByPayee, bool IsUnfunded = false);
 
     private sealed record RetryOpening : INotInfluenceReceiveTimeout;
 }

@@ -18,11 +18,11 @@ internal sealed partial class PayerChannelActor
         ChannelFaults.Hit(ChannelFaults.PayerReporting);
         if (report.Outcome != PaymentOutcome.Unknown && State.Resolve(report.RequestId, report.Outcome == PaymentOutcome.Accepted) is { } resolved)
         {
-            End(resolved, Sender);
+            CompletePayment(resolved, Sender);
         }
         else
         {
-            Find(report.RequestId);
+            ReplyWithOutcome(report.RequestId);
         }
     }
 
@@ -36,64 +36,64 @@ internal sealed partial class PayerChannelActor
         }
 
         var (sender, terms, allowed) = (Sender, State.Terms!, State.InFlight[raise.RequestId].PriceMicro + raised.ByMicro);
-        Commit(raised, () => sender.Tell(Voucher(terms, raise.RequestId, allowed, raised.CumulativeMicro)), sender.Tell);
+        Commit(raised, () => sender.Tell(SignVoucher(terms, raise.RequestId, allowed, raised.CumulativeMicro)), sender.Tell);
     }
 
     private void EndStream(MeteringCommands.EndStream end)
     {
         if (State.Resolve(end) is { } resolved)
         {
-            End(resolved, Sender);
+            CompletePayment(resolved, Sender);
         }
         else
         {
-            Find(end.RequestId);
+            ReplyWithOutcome(end.RequestId);
         }
     }
 
     /// <summary>
     /// Replies with the outcome of a request, either immediately or after the payee reports it. A payment for the request that is still queued is canceled.
     /// </summary>
-    private void Find(string requestId, SessionId? sessionId = null, bool alsoRefunds = false)
+    private void ReplyWithOutcome(string requestId, SessionId? sessionId = null, bool includeRefunds = false)
     {
-        foreach (var sender in _waiting.Withdraw(requestId))
+        foreach (var sender in _waiting.Remove(requestId))
         {
             sender.Tell(new Refusal(ErrorCodes.Conflict, $"The payment for {requestId} was canceled before it was signed."));
         }
 
-        if (alsoRefunds)
+        if (includeRefunds)
         {
             AwaitRefund(requestId, sessionId);
         }
 
-        if (State.OutcomeOf(requestId) is { } known && !(alsoRefunds && State.MayBeRefunded(requestId)))
+        if (State.GetOutcome(requestId) is { } known && !(includeRefunds && State.MayBeRefunded(requestId)))
         {
-            CommitAndTell(null, known);
+            CommitAndReply(null, known);
             return;
         }
 
-        if (!_outcomeWaiters.TryGetValue(requestId, out var curious))
+        if (!_outcomeWaiters.TryGetValue(requestId, out var waiters))
         {
             _outcomeWaiters.Add(requestId, [Sender]);
-            Ask(requestId, sessionId);
+            QueryPayee(requestId, sessionId);
         }
-        else if (curious.Count < ChannelLimits.MaxWaiting)
+        else if (waiters.Count < ChannelLimits.MaxWaiting)
         {
-            curious.Add(Sender);
+            waiters.Add(Sender);
         }
         else
         {
-            Sender.Tell(Unknown(requestId));
+            Sender.Tell(UnknownStatus(requestId));
         }
     }
 
     /// <summary>Starts polling the payee for a call's refund. The session also polls, but only while it is in memory.</summary>
     private void AwaitRefund(string requestId, SessionId? sessionId)
     {
-        if (State.Await(requestId, sessionId) is { } awaited)
+        if (State.DecideAwaitRefund(requestId, sessionId) is { } awaited)
         {
-            CommitLater(awaited);
-            _inFlight.TryAdd(requestId, new VoucherTimeout(_payer.Times.MinBackoff));
+            CommitDeferred(awaited);
+            _inFlight.TryAdd(requestId, new VoucherTimeout(_payer.Timeouts.MinBackoff));
             StartSweeping();
         }
     }
@@ -108,39 +108,39 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    private void Ask(string requestId, SessionId? sessionId = null)
+    private void QueryPayee(string requestId, SessionId? sessionId = null)
     {
-        if (State.TermsOf(requestId) is not { } terms)
+        if (State.GetTerms(requestId) is not { } terms)
         {
             // If the request was paid at all, its channel is closed and the request is no longer tracked.
             _inFlight.Remove(requestId);
             if (State.AwaitedRefunds.ContainsKey(requestId))
             {
-                CommitLater(new PayerChannelEvents.RefundDenied(requestId));
+                CommitDeferred(new PayerChannelEvents.RefundDenied(requestId));
             }
 
-            AnswerWaiters(requestId, Unknown(requestId));
+            ReplyToWaiters(requestId, UnknownStatus(requestId));
             return;
         }
 
-        if (_inFlight.TryGetValue(requestId, out var flight))
+        if (_inFlight.TryGetValue(requestId, out var timeout))
         {
-            flight.IsAsking = true;
+            timeout.IsQuerying = true;
         }
 
         if (!_isReconciled)
         {
-            _questions[requestId] = sessionId;
+            _pendingQueries[requestId] = sessionId;
             Reconcile();
             return;
         }
 
         // Any failure leaves the outcome unknown, so the query is retried.
-        AskAsync(State.Payee, ChannelIds.Of(terms), requestId, sessionId).PipeTo(Self, failure: _ => new RequestStatus(requestId, null, sessionId));
+        QueryPayeeAsync(State.Payee, ChannelIds.Compute(terms), requestId, sessionId).PipeTo(Self, failure: _ => new RequestStatus(requestId, null, sessionId));
     }
 
-    private async Task<RequestStatus> AskAsync(string payee, byte[] channelId, string requestId, SessionId? sessionId) =>
-        (await _payer.Payees.StatusAsync(payee, channelId, requestId).ConfigureAwait(false)).Reply is { } standing
+    private async Task<RequestStatus> QueryPayeeAsync(string payee, byte[] channelId, string requestId, SessionId? sessionId) =>
+        (await _payer.Payees.GetStatusAsync(payee, channelId, requestId).ConfigureAwait(false)).Reply is { } standing
             ? new(requestId, standing, sessionId, standing.CallRefundsMicro)
             : new(requestId, null, sessionId);
 
@@ -150,32 +150,32 @@ internal sealed partial class PayerChannelActor
         var sessionId = status.SessionId
             ?? State.InFlight.GetValueOrDefault(status.RequestId)?.SessionId
             ?? State.AwaitedRefunds.GetValueOrDefault(status.RequestId);
-        var hasLanded = false;
-        if (status.AtPayee is { } told && State.Recall(told, status.RequestId) is { } lost)
+        var isResolved = false;
+        if (status.PayeeStanding is { } payeeStanding && State.RecoverMissingPayments(payeeStanding, status.RequestId) is { } lost)
         {
             Log.Warning(
                 "Payments missing from the journal of {0} were recovered from the payee's proof. This can happen after a backup is restored.",
                 PersistenceId
             );
-            CommitLater(lost);
+            CommitDeferred(lost);
         }
 
-        if (!_hasSeenRefunds && status.AtPayee is { Known: true } first)
+        if (!_hasSeenRefunds && status.PayeeStanding is { Known: true } first)
         {
             AwaitMissedRefunds(first);
         }
 
-        if (status.AtPayee is not null && State.Resolve(status.RequestId, status.AtPayee) is { } resolved)
+        if (status.PayeeStanding is not null && State.Resolve(status.RequestId, status.PayeeStanding) is { } resolved)
         {
             if (resolved.HeldMicro > 0)
             {
                 Log.Warning("Inconsistent spending reported by the payee of {0}: {1} micro-units, which is more than it reported before", PersistenceId, resolved.HeldMicro);
             }
 
-            if (!resolved.Accepted || status.AtPayee.RequestRefund.IsEmpty)
+            if (!resolved.Accepted || status.PayeeStanding.RequestRefund.IsEmpty)
             {
-                End(resolved, ActorRefs.Nobody, status.AtPayee.RequestRunning);
-                if (status.AtPayee.RequestRunning)
+                CompletePayment(resolved, ActorRefs.Nobody, status.PayeeStanding.RequestRunning);
+                if (status.PayeeStanding.RequestRunning)
                 {
                     AwaitRefund(status.RequestId, sessionId);
                 }
@@ -184,13 +184,13 @@ internal sealed partial class PayerChannelActor
             }
 
             _inFlight.Remove(status.RequestId);
-            CommitLater(resolved);
-            hasLanded = true;
+            CommitDeferred(resolved);
+            isResolved = true;
         }
 
         if (
-            status.AtPayee is { RequestRefund.IsEmpty: false }
-            && RefundOf(status.RequestId, status.AtPayee.RequestRefund, sessionId, status.RefundsMicro) is { } refunded
+            status.PayeeStanding is { RequestRefund.IsEmpty: false }
+            && ValidateRefund(status.RequestId, status.PayeeStanding.RequestRefund, sessionId, status.RefundsMicro) is { } refunded
         )
         {
             _inFlight.Remove(status.RequestId);
@@ -198,59 +198,59 @@ internal sealed partial class PayerChannelActor
                 refunded,
                 () =>
                 {
-                    TellSession(refunded);
-                    AnswerWaiters(status.RequestId, State.OutcomeOf(status.RequestId)!);
+                    NotifySession(refunded);
+                    ReplyToWaiters(status.RequestId, State.GetOutcome(status.RequestId)!);
                 },
-                failed => AnswerWaiters(status.RequestId, failed)
+                failed => ReplyToWaiters(status.RequestId, failed)
             );
-            GoOn();
+            ResumePendingWork();
             return;
         }
 
-        if (status.AtPayee is not null && State.Deny(status.RequestId, status.AtPayee) is { } denied)
+        if (status.PayeeStanding is not null && State.DecideRefundDenied(status.RequestId, status.PayeeStanding) is { } denied)
         {
             _inFlight.Remove(status.RequestId);
-            CommitLater(denied);
+            CommitDeferred(denied);
         }
 
-        if (_inFlight.TryGetValue(status.RequestId, out var flight))
+        if (_inFlight.TryGetValue(status.RequestId, out var timeout))
         {
-            flight.IsAsking = false;
-            flight.Due = _payer.Time.GetTimestamp() + Ticks(flight.Backoff);
-            flight.Backoff = flight.Backoff * 2 < _payer.Times.MaxBackoff ? flight.Backoff * 2 : _payer.Times.MaxBackoff;
+            timeout.IsQuerying = false;
+            timeout.Due = _payer.Time.GetTimestamp() + ToTimestampTicks(timeout.Backoff);
+            timeout.Backoff = timeout.Backoff * 2 < _payer.Timeouts.MaxBackoff ? timeout.Backoff * 2 : _payer.Timeouts.MaxBackoff;
         }
 
-        if (status.AtPayee is { Closed: true } standing && State.End(standing) is not null)
+        if (status.PayeeStanding is { Closed: true } standing && State.DecideClosed(standing) is not null)
         {
-            Self.Tell(new CloseAnswered(new ChannelReply { Standing = standing }, null));
+            Self.Tell(new CloseReplied(new ChannelReply { Standing = standing }, null));
         }
 
-        var paid = status.AtPayee is { Known: true, RequestPaid: true };
-        var outcome = State.OutcomeOf(status.RequestId)
+        var paid = status.PayeeStanding is { Known: true, RequestPaid: true };
+        var outcome = State.GetOutcome(status.RequestId)
             ?? (
-                status.AtPayee is null
-                    ? Unknown(status.RequestId)
+                status.PayeeStanding is null
+                    ? UnknownStatus(status.RequestId)
                     : new PaymentStatus(
                         status.RequestId,
                         paid ? PaymentOutcome.Accepted : PaymentOutcome.Refused,
-                        Micro(paid ? status.AtPayee.RequestMicro : 0)
+                        ToAmount(paid ? status.PayeeStanding.RequestMicro : 0)
                     )
             );
-        AnswerWaiters(
+        ReplyToWaiters(
             status.RequestId,
             outcome with
             {
-                MayBeRefunded = State.MayBeRefunded(status.RequestId) && status.AtPayee is null or { RequestRunning: true },
+                MayBeRefunded = State.MayBeRefunded(status.RequestId) && status.PayeeStanding is null or { RequestRunning: true },
             }
         );
-        if (hasLanded)
+        if (isResolved)
         {
-            GoOn();
+            ResumePendingWork();
         }
     }
 
     /// <summary>Notifies the paying session of a refund if no caller is waiting for it, so that the session does not have to wait for its next poll.</summary>
-    private void TellSession(PayerChannelEvents.Refunded refunded)
+    private void NotifySession(PayerChannelEvents.Refunded refunded)
     {
         if (refunded.SessionId is { } sessionId && !_outcomeWaiters.ContainsKey(refunded.RequestId) && _registry.TryGet<ActorKeys.Sessions>(out var sessions))
         {
@@ -258,68 +258,68 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    private void ApplyRefund(PayerChannelCommands.ApplyRefund take)
+    private void ApplyRefund(PayerChannelCommands.ApplyRefund command)
     {
         var sender = Sender;
-        _inFlight.Remove(take.RequestId);
+        _inFlight.Remove(command.RequestId);
         Commit(
-            RefundOf(take.RequestId, ByteString.CopyFrom(take.Record), take.SessionId),
-            () => sender.Tell(State.OutcomeOf(take.RequestId) ?? Unknown(take.RequestId)),
+            ValidateRefund(command.RequestId, ByteString.CopyFrom(command.Record), command.SessionId),
+            () => sender.Tell(State.GetOutcome(command.RequestId) ?? UnknownStatus(command.RequestId)),
             sender.Tell
         );
-        GoOn();
+        ResumePendingWork();
     }
 
-    private PayerChannelEvents.Refunded? RefundOf(string requestId, ByteString record, SessionId? sessionId, ulong? totalMicro = null) =>
+    private PayerChannelEvents.Refunded? ValidateRefund(string requestId, ByteString record, SessionId? sessionId, ulong? totalMicro = null) =>
         CallRefunds.Read(record.Memory, State.ChannelKey, _payer.Identity.PeerId, requestId) is { } refund
             ? State.Decide(refund, record, sessionId, totalMicro)
             : null;
 
-    private void End(PayerChannelEvents.Resolved resolved, IActorRef sender, bool mayBeRefunded = false)
+    private void CompletePayment(PayerChannelEvents.Resolved resolved, IActorRef sender, bool mayBeRefunded = false)
     {
-        void Answer()
+        void Reply()
         {
-            var outcome = State.OutcomeOf(resolved.RequestId)! with { MayBeRefunded = mayBeRefunded };
+            var outcome = State.GetOutcome(resolved.RequestId)! with { MayBeRefunded = mayBeRefunded };
             sender.Tell(outcome);
-            AnswerWaiters(resolved.RequestId, outcome);
+            ReplyToWaiters(resolved.RequestId, outcome);
         }
 
         _inFlight.Remove(resolved.RequestId);
         if (resolved is { Accepted: true, HeldMicro: 0 })
         {
             // Safe to defer: the payee has persisted the payment and reports the same outcome after a crash.
-            CommitLater(resolved);
-            Answer();
+            CommitDeferred(resolved);
+            Reply();
         }
         else
         {
-            Commit(resolved, Answer, sender.Tell);
+            Commit(resolved, Reply, sender.Tell);
         }
 
-        GoOn();
+        ResumePendingWork();
     }
 
-    private void GoOn()
+    private void ResumePendingWork()
     {
-        Next();
+        ProcessQueue();
         if (State.IsClosing)
         {
-            Commit(null, CloseWhenLanded, _ => { });
+            Commit(null, CloseWhenDrained, _ => { });
         }
     }
 
-    private void AnswerWaiters(string requestId, object outcome)
+    private void ReplyToWaiters(string requestId, object outcome)
     {
-        if (_outcomeWaiters.Remove(requestId, out var curious))
+        if (_outcomeWaiters.Remove(requestId, out var waiters))
         {
-            curious.ForEach(sender => sender.Tell(outcome));
+            waiters.ForEach(sender => sender.Tell(outcome));
         }
     }
 
-    private PaymentStatus Unknown(string requestId) => new(requestId, PaymentOutcome.Unknown, Micro(0));
+    private PaymentStatus UnknownStatus(string requestId) => new(requestId, PaymentOutcome.Unknown, ToAmount(0));
 
     /// <summary>The payee's status for a request, and the total that the payee has refunded on the request's channel.</summary>
     // Polling a permanently unreachable payee must not prevent passivation.
-    private sealed record RequestStatus(string RequestId, ChannelStanding? AtPayee, SessionId? SessionId, ulong? RefundsMicro = null)
+    private sealed record RequestStatus(string RequestId, ChannelStanding? PayeeStanding, SessionId? SessionId, ulong? RefundsMicro = null)
         : INotInfluenceReceiveTimeout;
 }

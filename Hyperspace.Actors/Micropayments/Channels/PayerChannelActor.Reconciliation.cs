@@ -15,16 +15,16 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// </content>
 internal sealed partial class PayerChannelActor
 {
-    private readonly Dictionary<string, SessionId?> _questions = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SessionId?> _pendingQueries = new(StringComparer.Ordinal);
     private readonly List<(object Command, IActorRef Sender)> _postponed = [];
     private bool _isReconciled;
 
-    private bool IsReconciliationDue => !_isReconciled && _waiting.Count + _postponed.Count + _questions.Count > 0;
+    private bool IsReconciliationDue => !_isReconciled && _waiting.Count + _postponed.Count + _pendingQueries.Count > 0;
 
     /// <summary>
     /// Wraps a command handler so that it runs only after reconciliation with the payee. The command is rejected if the payee is unreachable.
     /// </summary>
-    private Action<TCommand> OnceReconciled<TCommand>(Action<TCommand> handle)
+    private Action<TCommand> AfterReconciliation<TCommand>(Action<TCommand> handle)
         where TCommand : IPayerChannelMessage =>
         command =>
         {
@@ -46,17 +46,17 @@ internal sealed partial class PayerChannelActor
     /// <summary>Starts reconciliation with the payee. If another request to the payee is in progress, reconciliation starts after that request.</summary>
     private void Reconcile()
     {
-        if (!_opening)
+        if (!_isOpening)
         {
-            _opening = true;
-            var query = State.Query();
+            _isOpening = true;
+            var query = State.CreateReconciliationQuery();
             ReconcileAsync(State, query).PipeTo(Self, failure: e => new ChannelsReported(query, null, e.Message));
         }
     }
 
     private async Task<ChannelsReported> ReconcileAsync(PayerChannelState state, ChannelsQuery query)
     {
-        var (reply, failure) = await _payer.Payees.TermsAsync(state.Payee, state.ChannelKey.Currency.Code, chainId: 0, query).ConfigureAwait(false);
+        var (reply, failure) = await _payer.Payees.GetTermsAsync(state.Payee, state.ChannelKey.Currency.Code, chainId: 0, query).ConfigureAwait(false);
         if (reply is not { Channels.Count: > 0 })
         {
             return new ChannelsReported(query, reply, failure);
@@ -68,27 +68,27 @@ internal sealed partial class PayerChannelActor
         reply.Channels.Clear();
         foreach (var channel in reported)
         {
-            if (!state.IsEscrowAsked(channel))
+            if (!state.RequiresEscrowCheck(channel))
             {
                 reply.Channels.Add(channel);
                 continue;
             }
 
-            var (held, unread) = await _payer.Escrow.ReadAsync(channel.Terms, deadline.Token).ConfigureAwait(false);
-            if (unread is not null && state.IsEarlier(channel))
+            var (escrowChannel, readError) = await _payer.Escrow.ReadAsync(channel.Terms, deadline.Token).ConfigureAwait(false);
+            if (readError is not null && state.IsEarlier(channel))
             {
                 // The channel is checked again after the next restart.
                 continue;
             }
 
-            if (unread is not null)
+            if (readError is not null)
             {
-                return new ChannelsReported(query, null, unread.Message);
+                return new ChannelsReported(query, null, readError.Message);
             }
 
-            if (state.AsHeld(channel, held) is { } counted)
+            if (state.ApplyEscrowState(channel, escrowChannel) is { } verified)
             {
-                reply.Channels.Add(counted);
+                reply.Channels.Add(verified);
             }
         }
 
@@ -103,7 +103,7 @@ internal sealed partial class PayerChannelActor
     {
         if (reported.Reply is not { } reply)
         {
-            ReconciliationFailed(
+            OnReconciliationFailed(
                 new Refusal(
                     ErrorCodes.PeerUnreachable,
                     $"Could not reconcile this peer's channels with the payee: {reported.Failure} Nothing was signed. Try again."
@@ -112,38 +112,38 @@ internal sealed partial class PayerChannelActor
             return;
         }
 
-        if (MissesRefunds(reply))
+        if (TrackMissedRefunds(reply))
         {
-            _opening = false;
+            _isOpening = false;
             Reconcile();
             return;
         }
 
         // Apply each status to its own request only. Channel totals are compared when no vouchers are in flight.
-        foreach (var (asked, answer) in reported.Query.Requests.Zip(reply.Requests))
+        foreach (var (request, status) in reported.Query.Requests.Zip(reply.Requests))
         {
-            _questions.Remove(asked.RequestId, out var sessionId);
+            _pendingQueries.Remove(request.RequestId, out var sessionId);
             OnStatus(
                 new RequestStatus(
-                    asked.RequestId,
+                    request.RequestId,
                     new ChannelStanding
                     {
-                        ChannelId = asked.ChannelId,
-                        Known = answer.Known,
-                        Open = answer.Open,
-                        RequestPaid = answer.RequestPaid,
-                        RequestMicro = answer.RequestMicro,
-                        RequestRefund = answer.RequestRefund,
-                        RequestRunning = answer.RequestRunning,
+                        ChannelId = request.ChannelId,
+                        Known = status.Known,
+                        Open = status.Open,
+                        RequestPaid = status.RequestPaid,
+                        RequestMicro = status.RequestMicro,
+                        RequestRefund = status.RequestRefund,
+                        RequestRunning = status.RequestRunning,
                     },
                     sessionId,
-                    answer.CallRefundsMicro
+                    status.CallRefundsMicro
                 )
             );
         }
 
-        var lost = State.Reconcile(reply.Channels, reply.Binding, _payer.Identity.Wallet.Address);
-        if (lost is not null)
+        var missingEvents = State.Reconcile(reply.Channels, reply.Binding, _payer.Identity.Wallet.Address);
+        if (missingEvents is not null)
         {
             Log.Warning(
                 "Payments or channels missing from the journal of {0} were recovered from the payee's proof. This can happen after a backup is restored.",
@@ -151,17 +151,17 @@ internal sealed partial class PayerChannelActor
             );
         }
 
-        (_isReconciled, _opening) = (true, false);
-        Commit(lost, () => _payer.Reconciled.TryAdd(State.ChannelKey, true), _ => { });
+        (_isReconciled, _isOpening) = (true, false);
+        Commit(missingEvents, () => _payer.Reconciled.TryAdd(State.ChannelKey, true), _ => { });
         ResumePostponed(new CreditReceived(reply.Credit));
     }
 
     /// <summary>Resumes the queries, commands and payments that were waiting for reconciliation.</summary>
     private void ResumePostponed(CreditReceived credit)
     {
-        foreach (var (requestId, sessionId) in TakeQuestions())
+        foreach (var (requestId, sessionId) in TakePendingQueries())
         {
-            Ask(requestId, sessionId);
+            QueryPayee(requestId, sessionId);
         }
 
         foreach (var (command, sender) in _postponed)
@@ -172,35 +172,35 @@ internal sealed partial class PayerChannelActor
         _postponed.Clear();
         ResumeOpening();
         ResumeClosing();
-        Next(credit);
+        ProcessQueue(credit);
     }
 
-    private void ReconciliationFailed(Refusal refusal)
+    private void OnReconciliationFailed(Refusal refusal)
     {
-        foreach (var (requestId, sessionId) in TakeQuestions())
+        foreach (var (requestId, sessionId) in TakePendingQueries())
         {
             OnStatus(new RequestStatus(requestId, null, sessionId));
         }
 
         RefusePostponed(refusal);
-        OpeningEnded(refusal);
+        CompleteOpening(refusal);
         ResumeOpening();
         if (State.IsClosing)
         {
-            Retry(new RetryClose());
+            ScheduleRetry(new RetryClose());
         }
     }
 
     /// <summary>Starts tracking calls that may have been refunded and have not been queried yet. Returns whether any such calls were found.</summary>
-    private bool MissesRefunds(ChannelTermsReply reply)
+    private bool TrackMissedRefunds(ChannelTermsReply reply)
     {
-        if (_hasSeenRefunds || reply.Channels.FirstOrDefault(channel => State.IsInUse(channel.Standing))?.Standing is not { } standing)
+        if (_hasSeenRefunds || reply.Channels.FirstOrDefault(channel => State.IsCurrentChannel(channel.Standing))?.Standing is not { } standing)
         {
             return false;
         }
 
         var awaited = State.AwaitedRefunds.Count;
-        AwaitMissedRefunds(new ChannelStanding(standing) { RequestRunning = reply.Requests.Any(answer => answer.RequestRunning) });
+        AwaitMissedRefunds(new ChannelStanding(standing) { RequestRunning = reply.Requests.Any(status => status.RequestRunning) });
         return State.AwaitedRefunds.Count > awaited;
     }
 
@@ -210,11 +210,11 @@ internal sealed partial class PayerChannelActor
         _postponed.Clear();
     }
 
-    private List<KeyValuePair<string, SessionId?>> TakeQuestions()
+    private List<KeyValuePair<string, SessionId?>> TakePendingQueries()
     {
-        var questions = _questions.ToList();
-        _questions.Clear();
-        return questions;
+        var queries = _pendingQueries.ToList();
+        _pendingQueries.Clear();
+        return queries;
     }
 
     /// <summary>The payee's response to a reconciliation query. The reply is null if the query failed.</summary>

@@ -18,16 +18,16 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 {
     private const string SweepTimer = "sweep";
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
-    private readonly Payer _payer;
+    private readonly PayerContext _payer;
     private readonly VoucherSigner _signer;
     private readonly IReadOnlyActorRegistry _registry;
-    private readonly WaitingPayments _waiting;
+    private readonly PaymentQueue _waiting;
     private readonly Dictionary<string, VoucherTimeout> _inFlight = new(StringComparer.Ordinal);
     private readonly Dictionary<string, List<IActorRef>> _outcomeWaiters = new(StringComparer.Ordinal);
     private TimeSpan _retryAfter;
     private bool _hasSeenRefunds;
 
-    public PayerChannelActor(ChannelKey channelKey, Payer payer, IReadOnlyActorRegistry registry)
+    public PayerChannelActor(ChannelKey channelKey, PayerContext payer, IReadOnlyActorRegistry registry)
         : base(
             "payer-channel-" + channelKey,
             new PayerChannelState(channelKey) { Window = payer.Window },
@@ -38,35 +38,35 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
     {
         (_payer, _registry) = (payer, registry);
         _signer = new VoucherSigner(payer.Identity.Wallet);
-        _waiting = new WaitingPayments(payer.Time, payer.Times.MaxWait);
+        _waiting = new PaymentQueue(payer.Time, payer.Timeouts.QueueTimeout);
         Command<PayerChannelCommands.Pay>(pay => Pay(pay, Sender));
-        Command<PayerChannelCommands.GetVoucher>(repeat => CommitAndTell(null, Repeated(repeat.RequestId)));
+        Command<PayerChannelCommands.GetVoucher>(repeat => CommitAndReply(null, GetExistingVoucher(repeat.RequestId)));
         Command<PayerChannelCommands.ReportOutcome>(ReportOutcome);
         Command<MeteringCommands.Raise>(Raise);
         Command<MeteringCommands.EndStream>(EndStream);
-        Command<PayerChannelCommands.Resolve>(resolve => Find(resolve.RequestId, resolve.SessionId, alsoRefunds: true));
+        Command<PayerChannelCommands.Resolve>(resolve => ReplyWithOutcome(resolve.RequestId, resolve.SessionId, includeRefunds: true));
         Command<PayerChannelCommands.ApplyRefund>(ApplyRefund);
-        Command<PayerChannelCommands.Get>(_ => CommitAndTell(null, State.View()));
-        Command<PayerChannelCommands.GetHistory>(_ => CommitAndTell(null, State.History()));
-        Command(OnceReconciled<PayerChannelCommands.Send>(Send));
+        Command<PayerChannelCommands.Get>(_ => CommitAndReply(null, State.ToView()));
+        Command<PayerChannelCommands.GetHistory>(_ => CommitAndReply(null, State.GetHistory()));
+        Command(AfterReconciliation<PayerChannelCommands.Send>(Send));
         Command<RequestStatus>(OnStatus);
         Command<Sweep>(_ => OnSweep());
         Command<ChannelsReported>(OnChannelsReported);
-        CommandsOfOpening();
-        CommandsOfToppingUp();
-        CommandsOfClosing();
+        RegisterOpenHandlers();
+        RegisterTopUpHandlers();
+        RegisterCloseHandlers();
     }
 
-    protected override int RememberedRequests => State.Requests.Count;
+    protected override int TrackedRequestCount => State.Requests.Count;
 
-    protected override bool IsIdle => State.InFlight.IsEmpty && _waiting.Count == 0 && !_opening && !State.IsClosing && State.ToppingUpMicro == 0;
+    protected override bool IsIdle => State.InFlight.IsEmpty && _waiting.Count == 0 && !_isOpening && !State.IsClosing && State.ToppingUpMicro == 0;
 
     protected override void PostStop()
     {
         RefuseWaiting(new Refusal(ErrorCodes.Internal, "The channel actor stopped before the voucher was signed. Try again."));
-        foreach (var waiting in (List<IActorRef>[])[_openers, _toppers, _closers])
+        foreach (var waiting in (List<IActorRef>[])[_openWaiters, _topUpWaiters, _closeWaiters])
         {
-            TellAll(
+            ReplyToAll(
                 waiting,
                 new Refusal(
                     ErrorCodes.Internal,
@@ -77,14 +77,14 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
         foreach (var requestId in _outcomeWaiters.Keys.ToList())
         {
-            AnswerWaiters(requestId, Unknown(requestId));
+            ReplyToWaiters(requestId, UnknownStatus(requestId));
         }
 
         RefusePostponed(new Refusal(ErrorCodes.Internal, "The channel actor stopped before the operation started. Try again."));
         base.PostStop();
     }
 
-    protected override void HandOver()
+    protected override void OnHandOff()
     {
         var channels = _registry.Get<ActorKeys.PayerChannels>();
         if (!IsIdle)
@@ -99,7 +99,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         }
     }
 
-    protected override void Recovered()
+    protected override void OnRecovered()
     {
         Context.SetReceiveTimeout(IdleTimeout);
         _isReconciled = _payer.Reconciled.ContainsKey(State.ChannelKey);
@@ -112,8 +112,8 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
         foreach (var requestId in State.InFlight.Keys.Concat(State.AwaitedRefunds.Keys.Where(id => !State.InFlight.ContainsKey(id))))
         {
-            _inFlight.TryAdd(requestId, new VoucherTimeout(_payer.Times.MinBackoff));
-            Ask(requestId);
+            _inFlight.TryAdd(requestId, new VoucherTimeout(_payer.Timeouts.MinBackoff));
+            QueryPayee(requestId);
         }
 
         ResumeOpening();
@@ -122,10 +122,10 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         StartSweeping();
     }
 
-    protected override void Written(object happened)
+    protected override void OnEventPersisted(object evt)
     {
-        ChannelFaults.HitAfter(happened);
-        if (happened is PayerChannelEvents.Confirmed)
+        ChannelFaults.HitAfter(evt);
+        if (evt is PayerChannelEvents.Confirmed)
         {
             Log.Info("Outgoing channel opened: {0}", State.ChannelKey);
         }
@@ -135,11 +135,11 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
     {
         switch (State.Decide(pay))
         {
-            case PayDecision.Issue issue when _isReconciled && _waiting.Count == 0 && !_opening:
+            case PayDecision.Issue issue when _isReconciled && _waiting.Count == 0 && !_isOpening:
                 PersistAndReply(issue, pay, sender);
                 break;
-            case var answer and (PayDecision.Repeat or PayDecision.Refuse) when _isReconciled || answer is PayDecision.Repeat:
-                PersistAndReply(answer, pay, sender);
+            case var decision and (PayDecision.Repeat or PayDecision.Refuse) when _isReconciled || decision is PayDecision.Repeat:
+                PersistAndReply(decision, pay, sender);
                 break;
             default:
                 if (!_waiting.TryAdd(pay, sender))
@@ -149,13 +149,13 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
                 }
 
                 StartSweeping();
-                Next();
+                ProcessQueue();
                 break;
         }
     }
 
     /// <param name="credit">The credit that the payee has just reported, or null if the payee has not been queried.</param>
-    private void Next(CreditReceived? credit = null)
+    private void ProcessQueue(CreditReceived? credit = null)
     {
         if (IsReconciliationDue)
         {
@@ -163,29 +163,29 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
             return;
         }
 
-        while (!_opening && _waiting.TryPeek(out var pay, out var sender))
+        while (!_isOpening && _waiting.TryPeek(out var pay, out var sender))
         {
             switch (State.Decide(pay))
             {
                 case PayDecision.Wait:
                     return;
                 case PayDecision.Open:
-                    _opening = true;
+                    _isOpening = true;
                     CallOpen();
                     return;
-                case PayDecision.AskCredit when credit is null:
-                    _opening = true;
-                    CreditAsync(pay)
-                        .PipeTo(Self, failure: e => new NotOpened(
+                case PayDecision.QueryCredit when credit is null:
+                    _isOpening = true;
+                    GetCreditAsync(pay)
+                        .PipeTo(Self, failure: e => new OpenFailed(
                             new Refusal(ErrorCodes.Internal, $"Could not get the available credit from the payee: {e.Message} Nothing was signed. Try again."),
-                            ByPayee: false
+                            IsRefusedByPayee: false
                         ));
                     return;
-                case PayDecision.AskCredit when MakeRoom(pay, credit) is { } refusal:
+                case PayDecision.QueryCredit when OpenOrTopUp(pay, credit) is { } refusal:
                     _waiting.TryTake(out _, out _);
                     sender.Tell(refusal);
                     break;
-                case PayDecision.AskCredit:
+                case PayDecision.QueryCredit:
                     return;
                 case var decision:
                     _waiting.TryTake(out _, out _);
@@ -205,12 +205,12 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
                     issued,
                     () =>
                     {
-                        sender.Tell(Voucher(terms, pay.RequestId, issued.PriceMicro, issued.CumulativeMicro));
+                        sender.Tell(SignVoucher(terms, pay.RequestId, issued.PriceMicro, issued.CumulativeMicro));
                         _inFlight.TryAdd(
                             pay.RequestId,
-                            new VoucherTimeout(_payer.Times.MinBackoff)
+                            new VoucherTimeout(_payer.Timeouts.MinBackoff)
                             {
-                                Due = _payer.Time.GetTimestamp() + Ticks(pay.IsStream ? _payer.Times.MaxStream : _payer.Times.MaxFlight),
+                                Due = _payer.Time.GetTimestamp() + ToTimestampTicks(pay.IsStream ? _payer.Timeouts.StreamTimeout : _payer.Timeouts.InFlightTimeout),
                             }
                         );
                         StartSweeping();
@@ -220,7 +220,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
                 break;
             case PayDecision.Repeat again:
                 var known = State.Terms!;
-                Commit(null, () => sender.Tell(Voucher(known, pay.RequestId, again.PriceMicro, again.CumulativeMicro)), sender.Tell);
+                Commit(null, () => sender.Tell(SignVoucher(known, pay.RequestId, again.PriceMicro, again.CumulativeMicro)), sender.Tell);
                 break;
             case PayDecision.Refuse refuse:
                 sender.Tell(refuse.Refusal);
@@ -242,13 +242,13 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
     {
         if ((_waiting.Count > 0 || _inFlight.Count > 0) && !Timers.IsTimerActive(SweepTimer))
         {
-            Timers.StartPeriodicTimer(SweepTimer, new Sweep(), _payer.Times.MinBackoff);
+            Timers.StartPeriodicTimer(SweepTimer, new Sweep(), _payer.Timeouts.MinBackoff);
         }
     }
 
     private void OnSweep()
     {
-        foreach (var (pay, sender) in _waiting.TakeOverdue())
+        foreach (var (pay, sender) in _waiting.TakeExpired())
         {
             sender.Tell(
                 State.InFlight.IsEmpty
@@ -262,11 +262,11 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         }
 
         var now = _payer.Time.GetTimestamp();
-        foreach (var (requestId, flight) in _inFlight)
+        foreach (var (requestId, timeout) in _inFlight)
         {
-            if (!flight.IsAsking && flight.Due <= now)
+            if (!timeout.IsQuerying && timeout.Due <= now)
             {
-                Ask(requestId);
+                QueryPayee(requestId);
             }
         }
 
@@ -276,27 +276,27 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         }
     }
 
-    private object Repeated(string requestId) =>
-        State.VoucherOf(requestId) is { } known
-            ? Voucher(known.Terms, requestId, known.PriceMicro, known.CumulativeMicro)
+    private object GetExistingVoucher(string requestId) =>
+        State.FindVoucher(requestId) is { } known
+            ? SignVoucher(known.Terms, requestId, known.PriceMicro, known.CumulativeMicro)
             : new Refusal(ErrorCodes.NotFound, $"No payment was found for request {requestId}.");
 
-    private VoucherSigned Voucher(ChannelTerms terms, string requestId, ulong priceMicro, ulong cumulativeMicro) =>
-        new(requestId, _signer.Sign(terms, cumulativeMicro), Micro(priceMicro));
+    private VoucherSigned SignVoucher(ChannelTerms terms, string requestId, ulong priceMicro, ulong cumulativeMicro) =>
+        new(requestId, _signer.Sign(terms, cumulativeMicro), ToAmount(priceMicro));
 
-    private Amount Micro(ulong micro) => new(micro, State.Terms is { } terms ? Currency.Parse(terms.Currency) : Currency.Usdc);
+    private Amount ToAmount(ulong micro) => new(micro, State.Terms is { } terms ? Currency.Parse(terms.Currency) : Currency.Usdc);
 
     /// <summary>Schedules a retry message with exponential backoff.</summary>
-    private void Retry(object message)
+    private void ScheduleRetry(object message)
     {
         _retryAfter =
-            _retryAfter == TimeSpan.Zero ? _payer.Times.MinBackoff
-            : _retryAfter * 2 < _payer.Times.MaxBackoff ? _retryAfter * 2
-            : _payer.Times.MaxBackoff;
+            _retryAfter == TimeSpan.Zero ? _payer.Timeouts.MinBackoff
+            : _retryAfter * 2 < _payer.Timeouts.MaxBackoff ? _retryAfter * 2
+            : _payer.Timeouts.MaxBackoff;
         Timers.StartSingleTimer(message.GetType().Name, message, _retryAfter);
     }
 
-    private long Ticks(TimeSpan time) => (long)(time.TotalSeconds * _payer.Time.TimestampFrequency);
+    private long ToTimestampTicks(TimeSpan time) => (long)(time.TotalSeconds * _payer.Time.TimestampFrequency);
 
     private sealed record Sweep : INotInfluenceReceiveTimeout;
 
@@ -307,6 +307,6 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
         public TimeSpan Backoff { get; set; } = backoff;
 
-        public bool IsAsking { get; set; }
+        public bool IsQuerying { get; set; }
     }
 }

@@ -85,15 +85,15 @@ internal static class PayerChannelEvents
 /// <param name="PriceMicro">The price of the request, in micro-units.</param>
 /// <param name="CumulativeMicro">The cumulative amount of the request's voucher, in micro-units.</param>
 /// <param name="Accepted">Whether the payee accepted the voucher.</param>
-/// <param name="Channel">The zero-based position of the paying channel in the history of channels to this payee.</param>
-/// <param name="LessMicro">The part of the price that was not charged, in micro-units.</param>
-internal sealed record PayerRequest(ulong PriceMicro, ulong CumulativeMicro, bool Accepted, int Channel = 0, ulong LessMicro = 0)
+/// <param name="ChannelIndex">The zero-based position of the paying channel in the history of channels to this payee.</param>
+/// <param name="UnchargedMicro">The part of the price that was not charged, in micro-units.</param>
+internal sealed record PayerRequest(ulong PriceMicro, ulong CumulativeMicro, bool Accepted, int ChannelIndex = 0, ulong UnchargedMicro = 0)
 {
     /// <summary>The amount that the payee refunded, in micro-units.</summary>
     public ulong RefundedMicro { get; init; }
 
     /// <summary>The final cost of the request, in micro-units.</summary>
-    public ulong CostMicro => PriceMicro - LessMicro - RefundedMicro;
+    public ulong CostMicro => PriceMicro - UnchargedMicro - RefundedMicro;
 }
 
 /// <summary>A channel that was closed or whose deposit was exhausted, and that a newer channel has replaced or can replace.</summary>
@@ -128,8 +128,8 @@ internal sealed record EarlierChannel(
         : IsClosed ? SettledMicro
         : DepositMicro;
 
-    /// <inheritdoc cref="PayerChannelState.FinalMicro"/>
-    public ulong FinalMicro(ulong requiredMicro, ulong callRefundsMicro)
+    /// <inheritdoc cref="PayerChannelState.GetFinalMicro"/>
+    public ulong GetFinalMicro(ulong requiredMicro, ulong callRefundsMicro)
     {
         var paid = AcceptedMicro - Math.Min(callRefundsMicro > CallRefundsMicro ? callRefundsMicro - CallRefundsMicro : 0, AcceptedMicro);
         return requiredMicro <= SignedMicro ? Math.Max(paid, requiredMicro) : paid;
@@ -138,9 +138,9 @@ internal sealed record EarlierChannel(
     /// <summary>
     /// Returns whether the payee's status reports this channel as closed, with a settled amount that is within both the signed amount and the deposit.
     /// </summary>
-    public bool IsEndedBy(ChannelStanding standing) =>
+    public bool IsValidClose(ChannelStanding standing) =>
         standing is { Known: true, Closed: true }
-        && standing.ChannelId.Span.SequenceEqual(ChannelIds.Of(Terms))
+        && standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(Terms))
         && standing.SettledMicro <= Math.Max(SignedMicro, AcceptedMicro)
         && standing.SettledMicro <= DepositMicro;
 }
@@ -161,7 +161,7 @@ internal abstract record PayDecision
     public sealed record Open : PayDecision;
 
     /// <summary>The decision to query the payee's available credit, because there is no channel or the deposit does not cover the price.</summary>
-    public sealed record AskCredit : PayDecision;
+    public sealed record QueryCredit : PayDecision;
 
     /// <summary>The decision to reject the payment.</summary>
     public sealed record Refuse(Refusal Refusal) : PayDecision;

@@ -66,8 +66,8 @@ internal static class PayerChannelJournal
                         m.RequestId,
                         m.AmountMicro,
                         m.Record,
-                        SessionId.FromNullable(ChannelJournal.OrNull(m.SessionId)),
-                        ChannelId.FromNullable(ChannelJournal.OrNull(m.EarlierChannelId))
+                        SessionId.FromNullable(ChannelJournal.NullIfEmpty(m.SessionId)),
+                        ChannelId.FromNullable(ChannelJournal.NullIfEmpty(m.EarlierChannelId))
                     )
             )
             .Map<PayerChannelEvents.RefundAwaited, Journal.RefundAwaited>("refund-awaited:1", ToMessage, ToRecord)
@@ -109,12 +109,12 @@ internal static class PayerChannelJournal
         };
 
     private static PayerChannelEvents.VoucherIssued ToRecord(Journal.VoucherIssued m) =>
-        new(m.RequestId, m.PriceMicro, m.CumulativeMicro, SessionId.FromNullable(ChannelJournal.OrNull(m.SessionId)), ChannelJournal.OrNull(m.Memo));
+        new(m.RequestId, m.PriceMicro, m.CumulativeMicro, SessionId.FromNullable(ChannelJournal.NullIfEmpty(m.SessionId)), ChannelJournal.NullIfEmpty(m.Memo));
 
     private static Journal.RefundAwaited ToMessage(PayerChannelEvents.RefundAwaited e) =>
         new() { RequestId = e.RequestId, SessionId = e.SessionId?.Value ?? "" };
 
-    private static PayerChannelEvents.RefundAwaited ToRecord(Journal.RefundAwaited m) => new(m.RequestId, SessionId.FromNullable(ChannelJournal.OrNull(m.SessionId)));
+    private static PayerChannelEvents.RefundAwaited ToRecord(Journal.RefundAwaited m) => new(m.RequestId, SessionId.FromNullable(ChannelJournal.NullIfEmpty(m.SessionId)));
 
     private static Journal.PayerSnapshot ToMessage(PayerChannelSnapshot snapshot)
     {
@@ -133,14 +133,14 @@ internal static class PayerChannelJournal
             DepositMicro = state.DepositMicro,
             ToppingUpMicro = state.ToppingUpMicro,
             Closing = state.IsClosing,
-            Forgot = state.Requests.Forgot,
+            Forgot = state.Requests.HasEvicted,
             AwaitedRefunds = { state.AwaitedRefunds.Select(a => ToMessage(new PayerChannelEvents.RefundAwaited(a.Key, a.Value))) },
             LastPaid = { state.LastPaid.Select(ToMessage) },
             Contradictions = (uint)state.Contradictions,
             CallRefundsMicro = state.CallRefundsMicro,
             Used =
             {
-                state.Used.Select(u => new Journal.UsedChannel
+                state.EarlierChannels.Select(u => new Journal.UsedChannel
                 {
                     Terms = u.Terms.ToByteString(),
                     SignedMicro = u.SignedMicro,
@@ -161,8 +161,8 @@ internal static class PayerChannelJournal
                     PriceMicro = r.Value.PriceMicro,
                     CumulativeMicro = r.Value.CumulativeMicro,
                     Accepted = r.Value.Accepted,
-                    Channel = (uint)r.Value.Channel,
-                    LessMicro = r.Value.LessMicro,
+                    Channel = (uint)r.Value.ChannelIndex,
+                    LessMicro = r.Value.UnchargedMicro,
                     RefundedMicro = r.Value.RefundedMicro,
                 }),
             },
@@ -176,7 +176,7 @@ internal static class PayerChannelJournal
             [.. (m.InFlight is null ? m.Flying : m.Flying.Prepend(m.InFlight)).Select(ToRecord)]
         );
 
-    private static PayerChannelSnapshot ToRecord(Journal.PayerSnapshot m, ChannelTerms? terms, IReadOnlyList<PayerChannelEvents.VoucherIssued> flying) =>
+    private static PayerChannelSnapshot ToRecord(Journal.PayerSnapshot m, ChannelTerms? terms, IReadOnlyList<PayerChannelEvents.VoucherIssued> inFlight) =>
         new(
             new PayerChannelState(ChannelKey.Parse(m.ChannelKey))
             {
@@ -189,14 +189,14 @@ internal static class PayerChannelJournal
                 SignedMicro = m.SignedMicro,
                 AcceptedMicro = m.AcceptedMicro,
                 Vouchers = m.Vouchers,
-                InFlight = flying.ToImmutableDictionary(f => f.RequestId, StringComparer.Ordinal),
-                InFlightMicro = flying.Aggregate(0UL, (sum, f) => sum + f.PriceMicro),
+                InFlight = inFlight.ToImmutableDictionary(f => f.RequestId, StringComparer.Ordinal),
+                InFlightMicro = inFlight.Aggregate(0UL, (sum, f) => sum + f.PriceMicro),
                 Contradictions = (int)m.Contradictions,
                 CallRefundsMicro = m.CallRefundsMicro,
                 LastPaid = [.. m.LastPaid.Select(ToRecord)],
                 AwaitedRefunds = m.AwaitedRefunds.Select(ToRecord).ToImmutableDictionary(a => a.RequestId, a => a.SessionId, StringComparer.Ordinal),
-                Used = [.. m.Used.Select(u => ToRecord(u, ChannelTerms.Parser.ParseFrom(u.Terms)))],
-                Requests = m.Requests.Aggregate(new RecentRequests<PayerRequest> { Forgot = m.Forgot }, (requests, r) =>
+                EarlierChannels = [.. m.Used.Select(u => ToRecord(u, ChannelTerms.Parser.ParseFrom(u.Terms)))],
+                Requests = m.Requests.Aggregate(new RecentRequests<PayerRequest> { HasEvicted = m.Forgot }, (requests, r) =>
                     requests.With(
                         r.RequestId,
                         new PayerRequest(r.PriceMicro, r.CumulativeMicro, r.Accepted, (int)r.Channel, r.LessMicro) { RefundedMicro = r.RefundedMicro }

@@ -18,8 +18,8 @@ internal sealed partial record PayerChannelState
         PeerCredit? credit = null
     )
     {
-        var (limitMicro, roomMicro) = credit is null ? (terms.MaxCreditMicro, CreditLeftMicro(terms)) : (credit.LimitMicro, credit.RoomMicro);
-        if ((CheckOpening(open) ?? CheckTerms(terms) ?? CheckBinding(Payee, terms, binding)) is { } refusal)
+        var (limitMicro, availableMicro) = credit is null ? (terms.MaxCreditMicro, EstimateAvailableCredit(terms)) : (credit.LimitMicro, credit.RoomMicro);
+        if ((ValidateOpen(open) ?? ValidateTerms(terms) ?? ValidateBinding(Payee, terms, binding)) is { } refusal)
         {
             return (null, refusal);
         }
@@ -34,11 +34,11 @@ internal sealed partial record PayerChannelState
                 null,
                 new Refusal(ErrorCodes.ChannelRefused, $"The payee does not accept payments on chain {chain}.")
             ),
-            _ when open.ChainId is null && open.Deposit.MicroUnits > roomMicro => (
+            _ when open.ChainId is null && open.Deposit.MicroUnits > availableMicro => (
                 null,
                 new Refusal(
                     ErrorCodes.PaymentOverDeposit,
-                    $"Insufficient credit with the payee: {Micro(roomMicro)} of the {Micro(limitMicro)} limit is available. "
+                    $"Insufficient credit with the payee: {ToAmount(availableMicro)} of the {ToAmount(limitMicro)} limit is available. "
                         + $"Open the channel with a smaller budget, or fund it on a chain."
                 )
             ),
@@ -47,16 +47,16 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>Returns a refusal if a channel cannot be opened now, or null if it can.</summary>
-    public Refusal? CheckOpening(PayerChannelCommands.Open open) =>
+    public Refusal? ValidateOpen(PayerChannelCommands.Open open) =>
         open switch
         {
-            _ when CheckKey(open.ChannelKey, open.Deposit.Currency) is { } refusal => refusal,
+            _ when ValidateKey(open.ChannelKey, open.Deposit.Currency) is { } refusal => refusal,
             _ when open.Deposit.IsZero => new Refusal(ErrorCodes.InvalidAmount, "The channel's budget must be greater than zero."),
             _ when IsOpen => new Refusal(
                 ErrorCodes.Conflict,
-                $"Channel {View().ChannelId} to this payee is already open. Use it, top it up, or close it first."
+                $"Channel {ToView().ChannelId} to this payee is already open. Use it, top it up, or close it first."
             ),
-            _ when Funded => BeingFunded,
+            _ when Funded => FundingInProgress,
             _ when Contradictions > MaxContradictions => new Refusal(
                 ErrorCodes.ChannelRefused,
                 "This payee has repeatedly kept vouchers that it reported as rejected, so no more vouchers will be signed for it. Use another provider."
@@ -65,8 +65,8 @@ internal sealed partial record PayerChannelState
         };
 
     // Replacing a channel that is being funded would leave its deposit untracked in the escrow.
-    private Refusal BeingFunded =>
-        new(ErrorCodes.Conflict, $"Channel {View().ChannelId} is being funded with {Micro(DepositMicro)}. Try again when it is open.");
+    private Refusal FundingInProgress =>
+        new(ErrorCodes.Conflict, $"Channel {ToView().ChannelId} is being funded with {ToAmount(DepositMicro)}. Try again when it is open.");
 
     /// <summary>
     /// Decides whether to start a top-up and returns the event to persist or a refusal. Both are null if the deposit is already high enough or the same top-up
@@ -75,18 +75,18 @@ internal sealed partial record PayerChannelState
     public (PayerChannelEvents.TopUpBegun? Event, Refusal? Refusal) Decide(PayerChannelCommands.TopUp topUp) =>
         topUp switch
         {
-            _ when !Is(topUp.ChannelId) || IsClosing => (null, NotOpen),
+            _ when !IsOpenChannel(topUp.ChannelId) || IsClosing => (null, NotOpen),
             _ when topUp.DepositMicro > Amount.MaxMicroUnits => (
                 null,
                 new Refusal(ErrorCodes.InvalidAmount, "The deposit exceeds the maximum amount.")
             ),
             { ExpectedDepositMicro: { } from } when ToppingUpMicro == 0 && from != DepositMicro => (
                 null,
-                new Refusal(ErrorCodes.Conflict, $"The deposit was increased to {Micro(DepositMicro)} by another top-up. Try again if that is not enough.")
+                new Refusal(ErrorCodes.Conflict, $"The deposit was increased to {ToAmount(DepositMicro)} by another top-up. Try again if that is not enough.")
             ),
             _ when ToppingUpMicro > 0 && (topUp.ExpectedDepositMicro is not null || ToppingUpMicro != topUp.DepositMicro) => (
                 null,
-                new Refusal(ErrorCodes.Conflict, $"A top-up to {Micro(ToppingUpMicro)} is already in progress. Wait for it to complete.")
+                new Refusal(ErrorCodes.Conflict, $"A top-up to {ToAmount(ToppingUpMicro)} is already in progress. Wait for it to complete.")
             ),
             _ when topUp.DepositMicro <= DepositMicro => (null, null),
             _ => (ToppingUpMicro > 0 ? null : new PayerChannelEvents.TopUpBegun(topUp.DepositMicro), null),
@@ -96,9 +96,9 @@ internal sealed partial record PayerChannelState
     /// Decides whether to start closing the channel and returns the event to persist or a refusal. Both are null if the channel is already closing.
     /// </summary>
     public (PayerChannelEvents.ClosingBegun? Event, Refusal? Refusal) Decide(PayerChannelCommands.Close close) =>
-        Is(close.ChannelId)
+        IsOpenChannel(close.ChannelId)
             ? ToppingUpMicro > 0
-                ? (null, new Refusal(ErrorCodes.Conflict, $"A top-up to {Micro(ToppingUpMicro)} is in progress. Close the channel after the top-up completes."))
+                ? (null, new Refusal(ErrorCodes.Conflict, $"A top-up to {ToAmount(ToppingUpMicro)} is in progress. Close the channel after the top-up completes."))
                 : (IsClosing ? null : new PayerChannelEvents.ClosingBegun(), null)
             : (null, NotOpen);
 
@@ -106,31 +106,31 @@ internal sealed partial record PayerChannelState
     /// Returns the amount of the final voucher: the amount that the payer recorded as paid, minus any additional refunds that the payee reports. If the payee
     /// reports a higher spent or settled amount and a signed voucher covers it, returns that amount instead.
     /// </summary>
-    public ulong FinalMicro(ulong requiredMicro, ulong callRefundsMicro = 0) => InUse.FinalMicro(requiredMicro, callRefundsMicro);
+    public ulong GetFinalMicro(ulong requiredMicro, ulong callRefundsMicro = 0) => CurrentChannel.GetFinalMicro(requiredMicro, callRefundsMicro);
 
     /// <summary>The current channel, in the form in which it is stored after being replaced.</summary>
-    public EarlierChannel InUse => new(Terms!, SignedMicro, AcceptedMicro, Vouchers, DepositMicro, Funded: Funded) { CallRefundsMicro = CallRefundsMicro };
+    public EarlierChannel CurrentChannel => new(Terms!, SignedMicro, AcceptedMicro, Vouchers, DepositMicro, Funded: Funded) { CallRefundsMicro = CallRefundsMicro };
 
     /// <summary>Returns the replaced but unclosed channel with the specified ID, or null if there is none.</summary>
     public EarlierChannel? FindReplaced(ChannelId channelId) =>
-        Used.Where((used, at) => IsReplaced(at) && ChannelIds.ToId(ChannelIds.Of(used.Terms)) == channelId).FirstOrDefault();
+        EarlierChannels.Where((used, index) => IsReplaced(index) && ChannelIds.ToId(ChannelIds.Compute(used.Terms)) == channelId).FirstOrDefault();
 
     /// <summary>Returns the event that closes a replaced channel, or null if the payee's status is not a valid report that the channel is closed.</summary>
-    public static PayerChannelEvents.EarlierClosed? End(EarlierChannel replaced, ChannelStanding standing) =>
-        replaced.IsEndedBy(standing)
+    public static PayerChannelEvents.EarlierClosed? DecideClosed(EarlierChannel replaced, ChannelStanding standing) =>
+        replaced.IsValidClose(standing)
             ? new PayerChannelEvents.EarlierClosed(
-                ChannelIds.ToId(ChannelIds.Of(replaced.Terms)),
+                ChannelIds.ToId(ChannelIds.Compute(replaced.Terms)),
                 standing.SettledMicro,
                 replaced.DepositMicro - standing.SettledMicro
             )
             : null;
 
     /// <summary>Returns the event that closes the current channel, or null if the payee's status is not a valid report that the channel is closed.</summary>
-    public PayerChannelEvents.Closed? End(ChannelStanding standing) =>
-        Terms is not null && InUse.IsEndedBy(standing) ? new PayerChannelEvents.Closed(standing.SettledMicro, DepositMicro - standing.SettledMicro) : null;
+    public PayerChannelEvents.Closed? DecideClosed(ChannelStanding standing) =>
+        Terms is not null && CurrentChannel.IsValidClose(standing) ? new PayerChannelEvents.Closed(standing.SettledMicro, DepositMicro - standing.SettledMicro) : null;
 
     /// <summary>Returns whether a channel is open and, if an ID is specified, has that ID.</summary>
-    public bool Is(ChannelId? channelId) => IsOpen && Terms is not null && (channelId is null || channelId == ChannelIds.ToId(ChannelIds.Of(Terms)));
+    public bool IsOpenChannel(ChannelId? channelId) => IsOpen && Terms is not null && (channelId is null || channelId == ChannelIds.ToId(ChannelIds.Compute(Terms)));
 
     public static Refusal NotOpen { get; } = new(ErrorCodes.ChannelNotFound, "The channel is not open. List the existing channels, or open a channel first.");
 }

@@ -19,22 +19,22 @@ internal sealed partial record PayerChannelState
 
     public PayDecision Decide(PayerChannelCommands.Pay pay)
     {
-        if (Check(pay) is { } refusal)
+        if (Validate(pay) is { } refusal)
         {
             return new PayDecision.Refuse(refusal);
         }
 
-        if (InFlight.TryGetValue(pay.RequestId, out var flying))
+        if (InFlight.TryGetValue(pay.RequestId, out var inFlight))
         {
-            return SamePrice(pay, flying.PriceMicro, flying.CumulativeMicro);
+            return RepeatIfSamePrice(pay, inFlight.PriceMicro, inFlight.CumulativeMicro);
         }
 
         // A rejected request was never paid, so its ID can be reused.
-        if (Requests.TryGet(pay.RequestId, out var ended) && ended.Accepted)
+        if (Requests.TryGet(pay.RequestId, out var resolved) && resolved.Accepted)
         {
-            return ended.Channel != Used.Count
+            return resolved.ChannelIndex != EarlierChannels.Count
                 ? Refuse(ErrorCodes.Conflict, $"Request {pay.RequestId} was already paid over an earlier channel. Use a new request ID for a new payment.")
-                : SamePrice(pay, ended.PriceMicro, ended.CumulativeMicro);
+                : RepeatIfSamePrice(pay, resolved.PriceMicro, resolved.CumulativeMicro);
         }
 
         if (Contradictions > MaxContradictions)
@@ -50,7 +50,7 @@ internal sealed partial record PayerChannelState
             return Refuse(ErrorCodes.ChannelNotFound, "The channel is closing. Try again after it has closed, and a new channel will be opened.");
         }
 
-        if (InFlight.Count >= VouchersAtOnce)
+        if (InFlight.Count >= EffectiveWindow)
         {
             return new PayDecision.Wait();
         }
@@ -64,8 +64,8 @@ internal sealed partial record PayerChannelState
         if (!IsOpen)
         {
             return sameTerms && pay.Price.MicroUnits <= DepositMicro ? new PayDecision.Open()
-                : Funded ? new PayDecision.Refuse(BeingFunded)
-                : new PayDecision.AskCredit();
+                : Funded ? new PayDecision.Refuse(FundingInProgress)
+                : new PayDecision.QueryCredit();
         }
 
         if (!sameTerms)
@@ -77,18 +77,18 @@ internal sealed partial record PayerChannelState
             );
         }
 
-        var promised = AcceptedMicro + InFlightMicro;
-        if (promised <= DepositMicro && pay.Price.MicroUnits <= DepositMicro - promised)
+        var committed = AcceptedMicro + InFlightMicro;
+        if (committed <= DepositMicro && pay.Price.MicroUnits <= DepositMicro - committed)
         {
             return new PayDecision.Issue(
-                new PayerChannelEvents.VoucherIssued(pay.RequestId, pay.Price.MicroUnits, promised + pay.Price.MicroUnits, pay.SessionId, pay.Memo)
+                new PayerChannelEvents.VoucherIssued(pay.RequestId, pay.Price.MicroUnits, committed + pay.Price.MicroUnits, pay.SessionId, pay.Memo)
             );
         }
 
         return !InFlight.IsEmpty ? new PayDecision.Wait()
             : pay.IsDepositOnly
-                ? Refuse(ErrorCodes.PaymentOverDeposit, $"The channel has only {Micro(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel.")
-            : new PayDecision.AskCredit();
+                ? Refuse(ErrorCodes.PaymentOverDeposit, $"The channel has only {ToAmount(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel.")
+            : new PayDecision.QueryCredit();
     }
 
     /// <summary>
@@ -96,13 +96,13 @@ internal sealed partial record PayerChannelState
     /// refusal. Both are null if a top-up is already in progress.
     /// </summary>
     /// <param name="pay">The payment to cover.</param>
-    /// <param name="told">The credit that the payee reported, or null to estimate the credit from the payee's terms and the payer's records.</param>
+    /// <param name="reportedCredit">The credit that the payee reported, or null to estimate the credit from the payee's terms and the payer's records.</param>
     /// <param name="payer">This peer's wallet address.</param>
     /// <param name="random">32 random bytes for the salt of a new channel.</param>
     /// <param name="depositMicro">The minimum amount to add to the deposit, if enough credit is available.</param>
-    public (object? Event, Refusal? Refusal) MakeRoom(
+    public (object? Event, Refusal? Refusal) DecideOpenOrTopUp(
         PayerChannelCommands.Pay pay,
-        PeerCredit? told,
+        PeerCredit? reportedCredit,
         ReadOnlySpan<byte> payer,
         ReadOnlySpan<byte> random,
         ulong depositMicro
@@ -115,42 +115,42 @@ internal sealed partial record PayerChannelState
 
         if (!IsOpen && Funded)
         {
-            return (null, BeingFunded);
+            return (null, FundingInProgress);
         }
 
-        var credit = told ?? new PeerCredit { LimitMicro = pay.Terms.MaxCreditMicro, RoomMicro = CreditLeftMicro(pay.Terms) };
-        var raises = IsOpen && !Funded;
-        var missing = raises ? AcceptedMicro + pay.Price.MicroUnits - DepositMicro : pay.Price.MicroUnits;
+        var credit = reportedCredit ?? new PeerCredit { LimitMicro = pay.Terms.MaxCreditMicro, RoomMicro = EstimateAvailableCredit(pay.Terms) };
+        var isTopUp = IsOpen && !Funded;
+        var missing = isTopUp ? AcceptedMicro + pay.Price.MicroUnits - DepositMicro : pay.Price.MicroUnits;
         if (missing > credit.RoomMicro)
         {
-            return (null, OverCredit(pay, credit));
+            return (null, InsufficientCredit(pay, credit));
         }
 
-        var by = Math.Min(Math.Max(missing, depositMicro), credit.RoomMicro);
-        return raises ? (new PayerChannelEvents.TopUpBegun(Math.Min(DepositMicro + by, Amount.MaxMicroUnits)), null) : (Propose(pay, payer, random, by), null);
+        var increase = Math.Min(Math.Max(missing, depositMicro), credit.RoomMicro);
+        return isTopUp ? (new PayerChannelEvents.TopUpBegun(Math.Min(DepositMicro + increase, Amount.MaxMicroUnits)), null) : (Propose(pay, payer, random, increase), null);
     }
 
     /// <summary>
     /// Returns the terms and amounts of a request's accepted or in-flight voucher, including vouchers of earlier channels. Returns null if there is no such
     /// voucher.
     /// </summary>
-    public (ChannelTerms Terms, ulong PriceMicro, ulong CumulativeMicro)? VoucherOf(string requestId) =>
-        InFlight.TryGetValue(requestId, out var flying) ? (Terms!, flying.PriceMicro, flying.CumulativeMicro)
-        : Requests.TryGet(requestId, out var ended) && ended.Accepted
-            ? (ended.Channel < Used.Count ? Used[ended.Channel].Terms : Terms!, ended.PriceMicro, ended.CumulativeMicro)
+    public (ChannelTerms Terms, ulong PriceMicro, ulong CumulativeMicro)? FindVoucher(string requestId) =>
+        InFlight.TryGetValue(requestId, out var inFlight) ? (Terms!, inFlight.PriceMicro, inFlight.CumulativeMicro)
+        : Requests.TryGet(requestId, out var resolved) && resolved.Accepted
+            ? (resolved.ChannelIndex < EarlierChannels.Count ? EarlierChannels[resolved.ChannelIndex].Terms : Terms!, resolved.PriceMicro, resolved.CumulativeMicro)
         : null;
 
     /// <summary>Returns the outcome of a request from the payer's records, or null if the payee must be queried.</summary>
-    public PaymentStatus? OutcomeOf(string requestId)
+    public PaymentStatus? GetOutcome(string requestId)
     {
         if (InFlight.ContainsKey(requestId))
         {
             return null;
         }
 
-        return Requests.TryGet(requestId, out var ended) ? Outcome(requestId, ended.Accepted, ended.CostMicro) with { Refunded = Micro(ended.RefundedMicro) }
-            : Requests.Forgot ? null
-            : Outcome(requestId, accepted: false, 0);
+        return Requests.TryGet(requestId, out var resolved) ? CreateStatus(requestId, resolved.Accepted, resolved.CostMicro) with { Refunded = ToAmount(resolved.RefundedMicro) }
+            : Requests.HasEvicted ? null
+            : CreateStatus(requestId, accepted: false, 0);
     }
 
     /// <summary>Returns the event that resolves a request's in-flight voucher, or null if the request is not in flight.</summary>
@@ -164,23 +164,23 @@ internal sealed partial record PayerChannelState
     /// </summary>
     public PayerChannelEvents.Resolved? Resolve(string requestId, ChannelStanding standing)
     {
-        if (!InFlight.TryGetValue(requestId, out var flying))
+        if (!InFlight.TryGetValue(requestId, out var inFlight))
         {
             return null;
         }
 
         // Add refunds back on both sides, because each side may have recorded a different refund total.
-        var others = InFlightMicro - flying.PriceMicro + CallRefundsMicro;
+        var others = InFlightMicro - inFlight.PriceMicro + CallRefundsMicro;
         var spent = standing.Known && standing.SpentMicro <= SignedMicro ? standing.SpentMicro + Math.Min(standing.CallRefundsMicro, Amount.MaxMicroUnits) : 0;
         var held = spent > others ? Math.Min(spent - others, SignedMicro) : 0;
-        var called = standing.Known && standing.RequestPaid;
-        var cost = called && standing.RequestMicro > 0 ? Math.Min(standing.RequestMicro, flying.PriceMicro) : flying.PriceMicro;
-        var accepted = called || held >= AcceptedMicro + flying.PriceMicro;
+        var isReportedPaid = standing.Known && standing.RequestPaid;
+        var cost = isReportedPaid && standing.RequestMicro > 0 ? Math.Min(standing.RequestMicro, inFlight.PriceMicro) : inFlight.PriceMicro;
+        var accepted = isReportedPaid || held >= AcceptedMicro + inFlight.PriceMicro;
         return new PayerChannelEvents.Resolved(
             requestId,
             accepted,
             held > AcceptedMicro + (accepted ? cost : 0) ? held : 0,
-            cost < flying.PriceMicro ? cost : 0
+            cost < inFlight.PriceMicro ? cost : 0
         );
     }
 
@@ -205,32 +205,32 @@ internal sealed partial record PayerChannelState
             );
         }
 
-        var promised = AcceptedMicro + InFlightMicro;
-        return promised > DepositMicro || raise.Increment.MicroUnits > DepositMicro - promised
+        var committed = AcceptedMicro + InFlightMicro;
+        return committed > DepositMicro || raise.Increment.MicroUnits > DepositMicro - committed
             ? (
                 null,
                 new Refusal(
                     ErrorCodes.PaymentOverDeposit,
-                    $"The stream needs {raise.Increment} more, but the channel has only {Micro(DepositMicro - Math.Min(promised, DepositMicro))} remaining. "
+                    $"The stream needs {raise.Increment} more, but the channel has only {ToAmount(DepositMicro - Math.Min(committed, DepositMicro))} remaining. "
                         + $"Top up the channel before starting a stream of this length."
                 )
             )
-            : (new PayerChannelEvents.VoucherRaised(raise.RequestId, raise.Increment.MicroUnits, promised + raise.Increment.MicroUnits), null);
+            : (new PayerChannelEvents.VoucherRaised(raise.RequestId, raise.Increment.MicroUnits, committed + raise.Increment.MicroUnits), null);
     }
 
     /// <summary>Returns the event that resolves an in-flight stream at its final cost, or null if the stream is not in flight.</summary>
     public PayerChannelEvents.Resolved? Resolve(MeteringCommands.EndStream end) =>
-        InFlight.TryGetValue(end.RequestId, out var flying)
-            ? new PayerChannelEvents.Resolved(end.RequestId, !end.Cost.IsZero, 0, end.Cost.MicroUnits < flying.PriceMicro ? end.Cost.MicroUnits : 0)
+        InFlight.TryGetValue(end.RequestId, out var inFlight)
+            ? new PayerChannelEvents.Resolved(end.RequestId, !end.Cost.IsZero, 0, end.Cost.MicroUnits < inFlight.PriceMicro ? end.Cost.MicroUnits : 0)
             : null;
 
     /// <summary>
     /// Estimates the available credit from the payer's records. Unclosed credit channels count with their full deposit, and closed channels with their settled
     /// amount. The estimate ignores netting, which only the payee can compute.
     /// </summary>
-    private ulong CreditLeftMicro(PaymentTerms terms)
+    private ulong EstimateAvailableCredit(PaymentTerms terms)
     {
-        var taken = Used.Aggregate(IsOpen && !Funded ? DepositMicro : 0, (sum, used) => sum + used.CreditMicro);
+        var taken = EarlierChannels.Aggregate(IsOpen && !Funded ? DepositMicro : 0, (sum, used) => sum + used.CreditMicro);
         return terms.MaxCreditMicro - Math.Min(taken, terms.MaxCreditMicro);
     }
 
@@ -249,7 +249,7 @@ internal sealed partial record PayerChannelState
                 Payer = ByteString.CopyFrom(payer),
                 Payee = terms.Payee,
                 Token = terms.Token,
-                Salt = ByteString.CopyFrom(ChannelIds.SaltOf(key, random)),
+                Salt = ByteString.CopyFrom(ChannelIds.CreateSalt(key, random)),
                 AuthorizedSigner = ByteString.CopyFrom(new byte[Secp256k1.AddressSize]),
                 Escrow = terms.Escrow,
                 ChainId = terms.ChainId,
@@ -259,40 +259,40 @@ internal sealed partial record PayerChannelState
             funded
         );
 
-    private Refusal OverCredit(PayerChannelCommands.Pay pay, PeerCredit credit)
+    private Refusal InsufficientCredit(PayerChannelCommands.Pay pay, PeerCredit credit)
     {
-        var left = IsOpen && DepositMicro > AcceptedMicro ? DepositMicro - AcceptedMicro : 0;
-        var replaced = Used.Where((used, at) => IsReplaced(at) && !used.Funded)
+        var remaining = IsOpen && DepositMicro > AcceptedMicro ? DepositMicro - AcceptedMicro : 0;
+        var replaced = EarlierChannels.Where((used, index) => IsReplaced(index) && !used.Funded)
             .Aggregate(0UL, (sum, used) => sum + used.DepositMicro - Math.Min(used.AcceptedMicro, used.DepositMicro));
         return new Refusal(
             ErrorCodes.PaymentOverDeposit,
-            $"Insufficient credit: the request costs {pay.Price}, the open channel has {Micro(left)} remaining, and {Micro(credit.RoomMicro)} of the "
-                + $"payee's {Micro(credit.LimitMicro)} credit limit is available. "
-                + (replaced > 0 ? $"Close the replaced channels to release {Micro(replaced)} of unused credit. Alternatively, pay" : "Pay")
+            $"Insufficient credit: the request costs {pay.Price}, the open channel has {ToAmount(remaining)} remaining, and {ToAmount(credit.RoomMicro)} of the "
+                + $"payee's {ToAmount(credit.LimitMicro)} credit limit is available. "
+                + (replaced > 0 ? $"Close the replaced channels to release {ToAmount(replaced)} of unused credit. Alternatively, pay" : "Pay")
                 + " the outstanding debt and have the payee record it (ledger received), request a higher limit (ledger limit), or use another provider."
         );
     }
 
-    private PaymentStatus Outcome(string requestId, bool accepted, ulong priceMicro) =>
-        new(requestId, accepted ? PaymentOutcome.Accepted : PaymentOutcome.Refused, Micro(accepted ? priceMicro : 0));
+    private PaymentStatus CreateStatus(string requestId, bool accepted, ulong priceMicro) =>
+        new(requestId, accepted ? PaymentOutcome.Accepted : PaymentOutcome.Refused, ToAmount(accepted ? priceMicro : 0));
 
-    private static PayDecision SamePrice(PayerChannelCommands.Pay pay, ulong priceMicro, ulong cumulativeMicro) =>
-        pay.Price.MicroUnits == priceMicro ? new PayDecision.Repeat(priceMicro, cumulativeMicro) : new PayDecision.Refuse(OtherPrice(pay.RequestId));
+    private static PayDecision RepeatIfSamePrice(PayerChannelCommands.Pay pay, ulong priceMicro, ulong cumulativeMicro) =>
+        pay.Price.MicroUnits == priceMicro ? new PayDecision.Repeat(priceMicro, cumulativeMicro) : new PayDecision.Refuse(PriceMismatch(pay.RequestId));
 
     /// <summary>Returns the refusal for a request ID that already has a voucher for a different price.</summary>
-    public static Refusal OtherPrice(string requestId) =>
+    public static Refusal PriceMismatch(string requestId) =>
         new(ErrorCodes.Conflict, $"Request {requestId} already has a voucher for a different price. Use a new request ID for a new payment.");
 
-    private Refusal? Check(PayerChannelCommands.Pay pay)
+    private Refusal? Validate(PayerChannelCommands.Pay pay)
     {
-        if (pay.RequestId.Length is 0 or > ChannelLimits.MaxRequestId)
+        if (pay.RequestId.Length is 0 or > ChannelLimits.MaxRequestIdLength)
         {
-            return new Refusal(ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestId} characters long.");
+            return new Refusal(ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestIdLength} characters long.");
         }
 
-        if (pay.Memo?.Length > ChannelLimits.MaxMemo)
+        if (pay.Memo?.Length > ChannelLimits.MaxMemoLength)
         {
-            return new Refusal(ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemo} characters long.");
+            return new Refusal(ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemoLength} characters long.");
         }
 
         if (pay.Price.IsZero)
@@ -300,7 +300,7 @@ internal sealed partial record PayerChannelState
             return new Refusal(ErrorCodes.InvalidAmount, "The price is zero, so no payment is needed. Call without a voucher.");
         }
 
-        if (CheckKey(pay.ChannelKey, pay.Price.Currency) is { } refusal)
+        if (ValidateKey(pay.ChannelKey, pay.Price.Currency) is { } refusal)
         {
             return refusal;
         }
@@ -311,20 +311,20 @@ internal sealed partial record PayerChannelState
         }
 
         // The payee of an open channel is fixed, and its binding was already verified.
-        return CheckTerms(pay.Terms) ?? (IsOpen ? null : CheckBinding(Payee, pay.Terms, pay.PayeeBinding));
+        return ValidateTerms(pay.Terms) ?? (IsOpen ? null : ValidateBinding(Payee, pay.Terms, pay.PayeeBinding));
     }
 
-    private Refusal? CheckKey(ChannelKey key, Currency currency) =>
+    private Refusal? ValidateKey(ChannelKey key, Currency currency) =>
         key != ChannelKey ? new Refusal(ErrorCodes.InvalidParams, $"Channel key mismatch: expected {ChannelKey}, but got {key}.")
         : currency != key.Currency ? new Refusal(ErrorCodes.InvalidParams, $"The channel uses {key.Currency}, not {currency}.")
         : null;
 
-    private static Refusal? CheckTerms(PaymentTerms terms) =>
+    private static Refusal? ValidateTerms(PaymentTerms terms) =>
         terms.Payee.Length != Secp256k1.AddressSize || terms.Token.Length != Secp256k1.AddressSize || terms.Escrow.Length != Secp256k1.AddressSize
             ? new Refusal(ErrorCodes.ChannelRefused, "The payee's terms are invalid: each address must be 20 bytes. Discover the peer again.")
             : null;
 
-    private static Refusal? CheckBinding(string payeePeerId, PaymentTerms terms, IdentityBinding binding) =>
+    private static Refusal? ValidateBinding(string payeePeerId, PaymentTerms terms, IdentityBinding binding) =>
         IdentityBindings.Verify(binding, out var reason) is { } bound
         && bound.Peer.ToString() == payeePeerId
         && bound.Address.Span.SequenceEqual(terms.Payee.Span)

@@ -10,26 +10,26 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Updates a journal that is older than the payee's state, for example after a restore from backup.</content>
 internal sealed partial record PayerChannelState
 {
-    private const string RecalledPrefix = "recalled-";
-    private const string RecalledMemo = "paid after the backup that this peer was restored from";
+    private const string RecoveredPrefix = "recalled-";
+    private const string RecoveredMemo = "paid after the backup that this peer was restored from";
     private const string KeptMemo = "kept by the payee, which had said that less was spent";
 
     /// <summary>
     /// Creates the reconciliation query that is sent before the first payment after startup. The query requests the status of in-flight vouchers and pending
     /// refunds, and all channels that are not known to be closed.
     /// </summary>
-    public ChannelsQuery Query()
+    public ChannelsQuery CreateReconciliationQuery()
     {
-        var requests = InFlight.Keys.Concat(AwaitedRefunds.Keys.Where(id => !InFlight.ContainsKey(id))).Where(id => TermsOf(id) is not null);
+        var requests = InFlight.Keys.Concat(AwaitedRefunds.Keys.Where(id => !InFlight.ContainsKey(id))).Where(id => GetTerms(id) is not null);
         return new ChannelsQuery
         {
             Requests =
             {
                 requests
                     .Take(ChannelLimits.MaxRequestsQueried)
-                    .Select(id => new ChannelQuery { ChannelId = ByteString.CopyFrom(ChannelIds.Of(TermsOf(id)!)), RequestId = id }),
+                    .Select(id => new ChannelQuery { ChannelId = ByteString.CopyFrom(ChannelIds.Compute(GetTerms(id)!)), RequestId = id }),
             },
-            Closed = { Used.Where(used => used.IsClosed).Select(used => ByteString.CopyFrom(ChannelIds.Of(used.Terms))) },
+            Closed = { EarlierChannels.Where(used => used.IsClosed).Select(used => ByteString.CopyFrom(ChannelIds.Compute(used.Terms))) },
         };
     }
 
@@ -37,12 +37,12 @@ internal sealed partial record PayerChannelState
     /// Returns whether a channel that the payee reports must be verified on chain. Verification is required if the channel is missing from the journal, or if
     /// it is funded and the report differs from the journal.
     /// </summary>
-    public bool IsEscrowAsked(ProvenChannel reported) =>
+    public bool RequiresEscrowCheck(ProvenChannel reported) =>
         reported is { Terms: { } terms, Standing: { Known: true } standing }
         && ChannelIds.AreWellFormed(terms)
-        && standing.ChannelId.Span.SequenceEqual(ChannelIds.Of(terms))
+        && standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(terms))
         && (
-            Find(standing.ChannelId) is { } known
+            FindChannel(standing.ChannelId) is { } known
                 ? known is { Funded: true, IsClosed: false } && (standing.Closed || standing.DepositMicro != known.DepositMicro || !IsOpen)
                 : IsMissing(reported)
         );
@@ -52,18 +52,18 @@ internal sealed partial record PayerChannelState
     /// has none, in which case the report must be ignored.
     /// </summary>
     /// <param name="reported">The channel as reported by the payee.</param>
-    /// <param name="held">The channel's state in the escrow, or null if the escrow has no such channel.</param>
-    public ProvenChannel? AsHeld(ProvenChannel reported, EscrowChannel? held)
+    /// <param name="escrowChannel">The channel's state in the escrow, or null if the escrow has no such channel.</param>
+    public ProvenChannel? ApplyEscrowState(ProvenChannel reported, EscrowChannel? escrowChannel)
     {
-        if (held is null)
+        if (escrowChannel is null)
         {
-            return reported.Standing.OnChain || Find(reported.Standing.ChannelId) is { Funded: true } ? null : reported;
+            return reported.Standing.OnChain || FindChannel(reported.Standing.ChannelId) is { Funded: true } ? null : reported;
         }
 
         var standing = reported.Standing.Clone();
-        (standing.OnChain, standing.Open, standing.Closed) = (true, standing.Open && !held.Finalized, held.Finalized);
-        standing.DepositMicro = (ulong)UInt128.Min(held.Deposit, Amount.MaxMicroUnits);
-        standing.SettledMicro = (ulong)UInt128.Min(held.Settled, Amount.MaxMicroUnits);
+        (standing.OnChain, standing.Open, standing.Closed) = (true, standing.Open && !escrowChannel.Finalized, escrowChannel.Finalized);
+        standing.DepositMicro = (ulong)UInt128.Min(escrowChannel.Deposit, Amount.MaxMicroUnits);
+        standing.SettledMicro = (ulong)UInt128.Min(escrowChannel.Settled, Amount.MaxMicroUnits);
         return new ProvenChannel { Terms = reported.Terms, Standing = standing };
     }
 
@@ -71,7 +71,7 @@ internal sealed partial record PayerChannelState
     /// Returns the events that the payee has proven but the journal lacks: opens, top-ups, closes, payments and refunds. Returns null if nothing is missing.
     /// Also returns null while a voucher is in flight, because its price could be mistaken for a missing payment.
     /// </summary>
-    /// <param name="reported">The channels that the payee reported, after verification by <see cref="AsHeld"/>.</param>
+    /// <param name="reported">The channels that the payee reported, after verification by <see cref="ApplyEscrowState"/>.</param>
     /// <param name="binding">The identity binding that proves the payee's wallet address.</param>
     /// <param name="payer">This peer's wallet address.</param>
     public ChannelBatch? Reconcile(IEnumerable<ProvenChannel> reported, IdentityBinding? binding, ReadOnlyMemory<byte> payer)
@@ -84,8 +84,8 @@ internal sealed partial record PayerChannelState
         // Process the current channel first, because it may have closed before the others opened. Process open channels last, so that an open channel becomes
         // current.
         var channels = reported
-            .Where(channel => IsBetween(channel, payer.Span, payee.Address.Span))
-            .OrderBy(channel => Terms is not null && ChannelIds.Of(Terms).AsSpan().SequenceEqual(channel.Standing.ChannelId.Span) ? 0 : 1)
+            .Where(channel => IsValidChannelBetween(channel, payer.Span, payee.Address.Span))
+            .OrderBy(channel => Terms is not null && ChannelIds.Compute(Terms).AsSpan().SequenceEqual(channel.Standing.ChannelId.Span) ? 0 : 1)
             .ThenBy(channel => channel.Standing.Open);
         var (state, events) = (this, new List<object>());
         foreach (var channel in channels)
@@ -103,7 +103,7 @@ internal sealed partial record PayerChannelState
     /// </summary>
     /// <param name="standing">The channel status that the payee reported.</param>
     /// <param name="requestId">The ID of the request that was queried.</param>
-    public ChannelBatch? Recall(ChannelStanding standing, string requestId)
+    public ChannelBatch? RecoverMissingPayments(ChannelStanding standing, string requestId)
     {
         if (
             !standing.Known
@@ -118,16 +118,16 @@ internal sealed partial record PayerChannelState
         }
 
         var known = AcceptedMicro + (standing.RequestPaid ? InFlightMicro : 0);
-        return standing.SpentMicro > known ? new ChannelBatch([.. MissingPayments("", RecalledMemo, standing.Highest, standing.SpentMicro - known, 0)]) : null;
+        return standing.SpentMicro > known ? new ChannelBatch([.. GetMissingPayments("", RecoveredMemo, standing.Highest, standing.SpentMicro - known, 0)]) : null;
     }
 
     /// <summary>Returns whether a newer channel has replaced the reported channel, so that no payment depends on it.</summary>
-    public bool IsEarlier(ProvenChannel reported) => Used.Exists(used => reported.Standing.ChannelId.Span.SequenceEqual(ChannelIds.Of(used.Terms)));
+    public bool IsEarlier(ProvenChannel reported) => EarlierChannels.Exists(used => reported.Standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(used.Terms)));
 
-    private EarlierChannel? Find(ByteString channelId) =>
-        Terms is not null && channelId.Span.SequenceEqual(ChannelIds.Of(Terms))
-            ? InUse
-            : Used.Find(used => channelId.Span.SequenceEqual(ChannelIds.Of(used.Terms)));
+    private EarlierChannel? FindChannel(ByteString channelId) =>
+        Terms is not null && channelId.Span.SequenceEqual(ChannelIds.Compute(Terms))
+            ? CurrentChannel
+            : EarlierChannels.Find(used => channelId.Span.SequenceEqual(ChannelIds.Compute(used.Terms)));
 
     private PayerChannelState Reconcile(ProvenChannel channel, List<object> events)
     {
@@ -138,9 +138,9 @@ internal sealed partial record PayerChannelState
             state = state.Apply(e);
         }
 
-        if (Used.Find(used => ChannelIds.ToId(ChannelIds.Of(used.Terms)) == id) is { } used)
+        if (EarlierChannels.Find(used => ChannelIds.ToId(ChannelIds.Compute(used.Terms)) == id) is { } used)
         {
-            if (!used.IsClosed && End(used, standing) is { } ended)
+            if (!used.IsClosed && DecideClosed(used, standing) is { } ended)
             {
                 Add(ended);
             }
@@ -148,7 +148,7 @@ internal sealed partial record PayerChannelState
             return state;
         }
 
-        if (Terms is null || ChannelIds.ToId(ChannelIds.Of(Terms)) != id)
+        if (Terms is null || ChannelIds.ToId(ChannelIds.Compute(Terms)) != id)
         {
             // An open channel is replaced only by another open channel with a proven payment from this peer. A funded channel can also be replaced by a later
             // credit channel that has since closed. A channel that is being funded or topped up in the escrow is never replaced.
@@ -170,7 +170,7 @@ internal sealed partial record PayerChannelState
             Add(new PayerChannelEvents.Confirmed());
         }
 
-        foreach (var payment in state.MissingPayments(standing))
+        foreach (var payment in state.GetMissingPayments(standing))
         {
             Add(payment);
         }
@@ -180,7 +180,7 @@ internal sealed partial record PayerChannelState
             Add(new PayerChannelEvents.TopUpEnded(Math.Max(standing.DepositMicro, state.DepositMicro)));
         }
 
-        var closed = state.End(standing);
+        var closed = state.DecideClosed(standing);
         if (!state.IsClosing && (closed is not null || standing.Closing))
         {
             Add(new PayerChannelEvents.ClosingBegun());
@@ -195,25 +195,25 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>Returns whether a reported channel is between the two specified wallets and has terms that this peer could have proposed.</summary>
-    private bool IsBetween(ProvenChannel channel, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> payee) =>
+    private bool IsValidChannelBetween(ProvenChannel channel, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> payee) =>
         channel is { Terms: { } terms, Standing: { Known: true } standing }
         && ChannelIds.AreWellFormed(terms)
         && terms.Payer.Span.SequenceEqual(payer)
         && terms.Payee.Span.SequenceEqual(payee)
-        && ChannelIds.SignerOf(terms).SequenceEqual(payer)
+        && ChannelIds.GetSigner(terms).SequenceEqual(payer)
         && terms.Domain == (uint)ChannelDomain.Native
         && terms.Currency == ChannelKey.Currency.Code
         && terms.DepositMicro <= standing.DepositMicro
         && standing.DepositMicro <= Amount.MaxMicroUnits
         && standing.CallRefundsMicro <= Amount.MaxMicroUnits
-        && standing.ChannelId.Span.SequenceEqual(ChannelIds.Of(terms));
+        && standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(terms));
 
     /// <summary>
     /// Returns whether a channel that is missing from the journal belongs to this channel key. A closed channel requires proof of payment, because a payee
     /// could otherwise fill the journal with any number of channels.
     /// </summary>
     private bool IsMissing(ProvenChannel channel) =>
-        ChannelIds.IsMadeFor(ChannelKey, channel.Terms)
+        ChannelIds.IsSaltForKey(ChannelKey, channel.Terms)
         && (
             !channel.Standing.Closed || (IsProven(channel.Standing, channel.Terms) && channel.Standing.SettledMicro <= channel.Standing.Highest.CumulativeMicro)
         );
@@ -230,10 +230,10 @@ internal sealed partial record PayerChannelState
     /// Returns the events for payments and refunds on the current channel that are missing from the journal. Each side's total includes the refunds that it has
     /// recorded.
     /// </summary>
-    private IEnumerable<object> MissingPayments(ChannelStanding standing)
+    private IEnumerable<object> GetMissingPayments(ChannelStanding standing)
     {
-        var (theirs, own) = (standing.SpentMicro + standing.CallRefundsMicro, AcceptedMicro + CallRefundsMicro);
-        if (theirs <= own || !IsProven(standing))
+        var (payeeTotal, localTotal) = (standing.SpentMicro + standing.CallRefundsMicro, AcceptedMicro + CallRefundsMicro);
+        if (payeeTotal <= localTotal || !IsProven(standing))
         {
             return [];
         }
@@ -241,18 +241,18 @@ internal sealed partial record PayerChannelState
         // The journal already has the voucher if the payee reported it as rejected, refunded its price, or (in a legacy version) kept metering an interrupted
         // stream.
         var isKept = standing.SpentMicro > AcceptedMicro && standing.Highest.CumulativeMicro <= SignedMicro;
-        return MissingPayments(
-            isKept ? $"-kept-{AcceptedMicro + (theirs - own)}" : "",
-            isKept ? KeptMemo : RecalledMemo,
+        return GetMissingPayments(
+            isKept ? $"-kept-{AcceptedMicro + (payeeTotal - localTotal)}" : "",
+            isKept ? KeptMemo : RecoveredMemo,
             standing.Highest,
-            theirs - own,
+            payeeTotal - localTotal,
             standing.CallRefundsMicro - Math.Min(CallRefundsMicro, standing.CallRefundsMicro)
         );
     }
 
-    private static IEnumerable<object> MissingPayments(string suffix, string memo, Voucher highest, ulong paidMicro, ulong refundedMicro)
+    private static IEnumerable<object> GetMissingPayments(string suffix, string memo, Voucher highest, ulong paidMicro, ulong refundedMicro)
     {
-        var id = $"{RecalledPrefix}{ChannelIds.ToId(highest.ChannelId.Span)}-{highest.CumulativeMicro}{suffix}";
+        var id = $"{RecoveredPrefix}{ChannelIds.ToId(highest.ChannelId.Span)}-{highest.CumulativeMicro}{suffix}";
         yield return new PayerChannelEvents.VoucherIssued(id, paidMicro, highest.CumulativeMicro, null, memo);
         yield return new PayerChannelEvents.Resolved(id, Accepted: true);
         if (refundedMicro > 0)

@@ -21,25 +21,25 @@ internal sealed partial record PayerChannelState
             !Requests.TryGet(refund.RequestId, out var failed)
             || !MayBeRefunded(refund.RequestId)
             || refund.Currency != Currency.Code
-            || TermsOf(failed) is not { } terms
+            || GetTerms(failed) is not { } terms
         )
         {
             return null;
         }
 
         var (id, accepted, refunded) =
-            failed.Channel < Used.Count
-                ? (ChannelIds.Of(terms), Used[failed.Channel].AcceptedMicro, Used[failed.Channel].CallRefundsMicro)
-                : (ChannelIds.Of(terms), AcceptedMicro, CallRefundsMicro);
+            failed.ChannelIndex < EarlierChannels.Count
+                ? (ChannelIds.Compute(terms), EarlierChannels[failed.ChannelIndex].AcceptedMicro, EarlierChannels[failed.ChannelIndex].CallRefundsMicro)
+                : (ChannelIds.Compute(terms), AcceptedMicro, CallRefundsMicro);
 
         // The refund may already be included in a total that reconciliation recovered.
-        var amount = totalMicro is { } total && HasRecalledRefunds ? Math.Min(refund.AmountMicro, total - Math.Min(refunded, total)) : refund.AmountMicro;
+        var amount = totalMicro is { } total && HasRecoveredRefunds ? Math.Min(refund.AmountMicro, total - Math.Min(refunded, total)) : refund.AmountMicro;
         return amount > 0 && amount <= accepted && refund.AmountMicro <= failed.CostMicro && refund.ChannelId.Span.SequenceEqual(id)
             ? new PayerChannelEvents.Refunded(refund.RequestId, amount, record, sessionId, IsEarlier(failed) ? ChannelIds.ToId(id) : null)
             : null;
     }
 
-    private bool HasRecalledRefunds => Requests.OldestFirst.Any(r => r.Value.RefundedMicro > 0 && r.Key.StartsWith(RecalledPrefix, StringComparison.Ordinal));
+    private bool HasRecoveredRefunds => Requests.OldestFirst.Any(r => r.Value.RefundedMicro > 0 && r.Key.StartsWith(RecoveredPrefix, StringComparison.Ordinal));
 
     /// <summary>Returns whether a request was paid and has not been refunded.</summary>
     public bool MayBeRefunded(string requestId) => Requests.TryGet(requestId, out var paid) && paid is { Accepted: true, RefundedMicro: 0, CostMicro: > 0 };
@@ -47,7 +47,7 @@ internal sealed partial record PayerChannelState
     /// <summary>
     /// Returns the event that starts polling for a call's refund, or null if polling has already started, is unnecessary, or is at its limit.
     /// </summary>
-    public PayerChannelEvents.RefundAwaited? Await(string requestId, SessionId? sessionId) =>
+    public PayerChannelEvents.RefundAwaited? DecideAwaitRefund(string requestId, SessionId? sessionId) =>
         MayBeRefunded(requestId) && !AwaitedRefunds.ContainsKey(requestId) && AwaitedRefunds.Count < ChannelLimits.MaxAwaitedRefunds
             ? new PayerChannelEvents.RefundAwaited(requestId, sessionId)
             : null;
@@ -56,33 +56,33 @@ internal sealed partial record PayerChannelState
     /// Returns the event that stops polling for a refund when the payee reports that the call is no longer running, or null otherwise. Apply any reported
     /// refund first.
     /// </summary>
-    public PayerChannelEvents.RefundDenied? Deny(string requestId, ChannelStanding standing) =>
+    public PayerChannelEvents.RefundDenied? DecideRefundDenied(string requestId, ChannelStanding standing) =>
         AwaitedRefunds.ContainsKey(requestId) && !standing.RequestRunning ? new PayerChannelEvents.RefundDenied(requestId) : null;
 
     /// <summary>
     /// Returns whether the payer may have missed refunds: either a call paid before the restart is still running, or the payee reports a higher refund total.
     /// </summary>
     public bool MayHaveMissedRefunds(ChannelStanding standing) =>
-        IsInUse(standing) && (standing.RequestRunning || standing.CallRefundsMicro > CallRefundsMicro);
+        IsCurrentChannel(standing) && (standing.RequestRunning || standing.CallRefundsMicro > CallRefundsMicro);
 
     /// <summary>Returns whether the payee's status refers to the current channel.</summary>
-    public bool IsInUse(ChannelStanding? standing) =>
-        standing is { Known: true } && Terms is not null && standing.ChannelId.Span.SequenceEqual(ChannelIds.Of(Terms));
+    public bool IsCurrentChannel(ChannelStanding? standing) =>
+        standing is { Known: true } && Terms is not null && standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(Terms));
 
     /// <summary>Returns the terms of the channel that paid for a request, or the current channel's terms if the request is unknown.</summary>
-    public ChannelTerms? TermsOf(string requestId) => Requests.TryGet(requestId, out var paid) ? TermsOf(paid) : Terms;
+    public ChannelTerms? GetTerms(string requestId) => Requests.TryGet(requestId, out var paid) ? GetTerms(paid) : Terms;
 
-    private ChannelTerms? TermsOf(PayerRequest paid) => paid.Channel < Used.Count ? Used[paid.Channel].Terms : Terms;
+    private ChannelTerms? GetTerms(PayerRequest paid) => paid.ChannelIndex < EarlierChannels.Count ? EarlierChannels[paid.ChannelIndex].Terms : Terms;
 
-    private bool IsEarlier(PayerRequest paid) => paid.Channel < Used.Count && (Used[paid.Channel].IsClosed || IsReplaced(paid.Channel));
+    private bool IsEarlier(PayerRequest paid) => paid.ChannelIndex < EarlierChannels.Count && (EarlierChannels[paid.ChannelIndex].IsClosed || IsReplaced(paid.ChannelIndex));
 
-    private PayerChannelState Refund(PayerChannelEvents.Refunded refunded, PayerRequest failed)
+    private PayerChannelState ApplyRefund(PayerChannelEvents.Refunded refunded, PayerRequest failed)
     {
         var (requests, awaited) = (
             Requests.With(refunded.RequestId, failed with { RefundedMicro = refunded.AmountMicro }),
             AwaitedRefunds.Remove(refunded.RequestId)
         );
-        if (failed.Channel >= Used.Count)
+        if (failed.ChannelIndex >= EarlierChannels.Count)
         {
             return this with
             {
@@ -93,8 +93,8 @@ internal sealed partial record PayerChannelState
             };
         }
 
-        var used = Used[failed.Channel];
+        var used = EarlierChannels[failed.ChannelIndex];
         used = used with { AcceptedMicro = used.AcceptedMicro - refunded.AmountMicro, CallRefundsMicro = used.CallRefundsMicro + refunded.AmountMicro };
-        return this with { Requests = requests, AwaitedRefunds = awaited, Used = Used.SetItem(failed.Channel, used) };
+        return this with { Requests = requests, AwaitedRefunds = awaited, EarlierChannels = EarlierChannels.SetItem(failed.ChannelIndex, used) };
     }
 }

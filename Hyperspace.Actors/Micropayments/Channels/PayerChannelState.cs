@@ -62,7 +62,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
     public ImmutableArray<PayerChannelEvents.RefundAwaited> LastPaid { get; init; } = [];
 
     /// <summary>The earlier channels with this key, oldest first.</summary>
-    public ImmutableList<EarlierChannel> Used { get; init; } = [];
+    public ImmutableList<EarlierChannel> EarlierChannels { get; init; } = [];
 
     /// <summary>The number of times that the payee kept a voucher that it had reported as rejected.</summary>
     public int Contradictions { get; init; }
@@ -74,10 +74,10 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
 
     private Currency Currency => Terms is not null ? Currency.Parse(Terms.Currency) : ChannelKey.Currency;
 
-    private int VouchersAtOnce => Contradictions > 0 ? 1 : Window;
+    private int EffectiveWindow => Contradictions > 0 ? 1 : Window;
 
-    public PayerChannelState Apply(object happened) =>
-        happened switch
+    public PayerChannelState Apply(object evt) =>
+        evt switch
         {
             PayerChannelEvents.Proposed e => (IsOpen ? Retire(isClosed: false, 0) : this) with
             {
@@ -86,11 +86,11 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
                 DepositMicro = e.Terms.DepositMicro,
             },
             PayerChannelEvents.Confirmed => this with { IsOpen = true },
-            PayerChannelEvents.Withdrawn when Used is [.., { IsClosed: false } last] => this with
+            PayerChannelEvents.Withdrawn when EarlierChannels is [.., { IsClosed: false } last] => this with
             {
                 Terms = last.Terms,
                 IsOpen = true,
-                Used = Used.RemoveAt(Used.Count - 1),
+                EarlierChannels = EarlierChannels.RemoveAt(EarlierChannels.Count - 1),
                 SignedMicro = last.SignedMicro,
                 AcceptedMicro = last.AcceptedMicro,
                 CallRefundsMicro = last.CallRefundsMicro,
@@ -106,26 +106,26 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
                 SignedMicro = Math.Max(SignedMicro, e.CumulativeMicro),
                 Vouchers = Vouchers + 1,
             },
-            PayerChannelEvents.VoucherRaised e when InFlight.TryGetValue(e.RequestId, out var flying) => this with
+            PayerChannelEvents.VoucherRaised e when InFlight.TryGetValue(e.RequestId, out var inFlight) => this with
             {
-                InFlight = InFlight.SetItem(e.RequestId, flying with { PriceMicro = flying.PriceMicro + e.ByMicro, CumulativeMicro = e.CumulativeMicro }),
+                InFlight = InFlight.SetItem(e.RequestId, inFlight with { PriceMicro = inFlight.PriceMicro + e.ByMicro, CumulativeMicro = e.CumulativeMicro }),
                 InFlightMicro = InFlightMicro + e.ByMicro,
                 SignedMicro = Math.Max(SignedMicro, e.CumulativeMicro),
                 Vouchers = Vouchers + 1,
             },
-            PayerChannelEvents.Resolved e when InFlight.TryGetValue(e.RequestId, out var flying) => this with
+            PayerChannelEvents.Resolved e when InFlight.TryGetValue(e.RequestId, out var inFlight) => this with
             {
                 InFlight = InFlight.Remove(e.RequestId),
-                InFlightMicro = InFlightMicro - flying.PriceMicro,
-                AcceptedMicro = Math.Max(e.HeldMicro, AcceptedMicro + (e.Accepted ? CostOf(e, flying) : 0)),
+                InFlightMicro = InFlightMicro - inFlight.PriceMicro,
+                AcceptedMicro = Math.Max(e.HeldMicro, AcceptedMicro + (e.Accepted ? GetCost(e, inFlight) : 0)),
                 Contradictions = Contradictions + (e.HeldMicro > 0 ? 1 : 0),
-                LastPaid = e.Accepted && flying.SessionId is not null ? WithLast(new(e.RequestId, flying.SessionId)) : LastPaid,
+                LastPaid = e.Accepted && inFlight.SessionId is not null ? AppendLastPaid(new(e.RequestId, inFlight.SessionId)) : LastPaid,
                 Requests = Requests.With(
                     e.RequestId,
-                    new PayerRequest(flying.PriceMicro, flying.CumulativeMicro, e.Accepted, Used.Count, flying.PriceMicro - CostOf(e, flying))
+                    new PayerRequest(inFlight.PriceMicro, inFlight.CumulativeMicro, e.Accepted, EarlierChannels.Count, inFlight.PriceMicro - GetCost(e, inFlight))
                 ),
             },
-            PayerChannelEvents.Refunded e when Requests.TryGet(e.RequestId, out var failed) => Refund(e, failed),
+            PayerChannelEvents.Refunded e when Requests.TryGet(e.RequestId, out var failed) => ApplyRefund(e, failed),
             PayerChannelEvents.RefundAwaited e => this with { AwaitedRefunds = AwaitedRefunds.SetItem(e.RequestId, e.SessionId) },
             PayerChannelEvents.RefundDenied e => this with { AwaitedRefunds = AwaitedRefunds.Remove(e.RequestId) },
             PayerChannelEvents.TopUpBegun e => this with { ToppingUpMicro = e.DepositMicro },
@@ -140,82 +140,82 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
                 Funded = false,
                 DepositMicro = 0,
             },
-            PayerChannelEvents.EarlierClosed e when Used.FindIndex(used => ChannelIds.ToId(ChannelIds.Of(used.Terms)) == e.ChannelId) is var at and >= 0 =>
+            PayerChannelEvents.EarlierClosed e when EarlierChannels.FindIndex(used => ChannelIds.ToId(ChannelIds.Compute(used.Terms)) == e.ChannelId) is var index and >= 0 =>
                 this with
                 {
-                    Used = Used.SetItem(at, Used[at] with { IsClosed = true, SettledMicro = e.SettledMicro }),
+                    EarlierChannels = EarlierChannels.SetItem(index, EarlierChannels[index] with { IsClosed = true, SettledMicro = e.SettledMicro }),
                 },
             ChannelBatch batch => batch.Events.Aggregate(this, (state, e) => state.Apply(e)),
-            _ => throw new ArgumentException($"Unexpected event {happened.GetType().Name} for the current state of a payer channel.", nameof(happened)),
+            _ => throw new ArgumentException($"Unexpected event {evt.GetType().Name} for the current state of a payer channel.", nameof(evt)),
         };
 
-    public PayerChannelView View() =>
+    public PayerChannelView ToView() =>
         new(
             ChannelKey,
-            Terms is null ? null : ChannelIds.ToId(ChannelIds.Of(Terms)),
+            Terms is null ? null : ChannelIds.ToId(ChannelIds.Compute(Terms)),
             Payee,
-            Micro(DepositMicro),
-            Micro(SignedMicro),
-            Micro(AcceptedMicro),
+            ToAmount(DepositMicro),
+            ToAmount(SignedMicro),
+            ToAmount(AcceptedMicro),
             !InFlight.IsEmpty,
             Vouchers
         )
         {
             Phase = IsClosing ? ChannelPhase.Closing : ChannelPhase.Open,
             Opening = Terms is not null && !IsOpen,
-            ToppingUpTo = ToppingUpMicro > 0 ? Micro(ToppingUpMicro) : null,
+            ToppingUpTo = ToppingUpMicro > 0 ? ToAmount(ToppingUpMicro) : null,
             OnChain = Funded,
             ChainId = Terms?.ChainId ?? 0,
-            CallRefunds = Micro(CallRefundsMicro),
+            CallRefunds = ToAmount(CallRefundsMicro),
         };
 
     /// <summary>
     /// Returns all channels with this key, oldest first. The last entry is the current channel, unless that channel was closed and not replaced.
     /// </summary>
-    public PayerChannelHistory History() =>
+    public PayerChannelHistory GetHistory() =>
         new([
-            .. Used.Select(
-                (used, at) =>
+            .. EarlierChannels.Select(
+                (used, index) =>
                     new PayerChannelView(
                         ChannelKey,
-                        ChannelIds.ToId(ChannelIds.Of(used.Terms)),
+                        ChannelIds.ToId(ChannelIds.Compute(used.Terms)),
                         Payee,
-                        Micro(used.DepositMicro),
-                        Micro(used.SignedMicro),
-                        Micro(used.AcceptedMicro),
+                        ToAmount(used.DepositMicro),
+                        ToAmount(used.SignedMicro),
+                        ToAmount(used.AcceptedMicro),
                         false,
                         used.Vouchers
                     )
                     {
                         Phase =
                             used.IsClosed ? ChannelPhase.Closed
-                            : IsReplaced(at) ? ChannelPhase.Replaced
+                            : IsReplaced(index) ? ChannelPhase.Replaced
                             : ChannelPhase.Open,
                         OnChain = used.Funded,
                         ChainId = used.Terms.ChainId,
-                        Settled = Micro(used.SettledMicro),
-                        Refunded = Micro(used.IsClosed ? used.DepositMicro - used.SettledMicro : 0),
-                        CallRefunds = Micro(used.CallRefundsMicro),
+                        Settled = ToAmount(used.SettledMicro),
+                        Refunded = ToAmount(used.IsClosed ? used.DepositMicro - used.SettledMicro : 0),
+                        CallRefunds = ToAmount(used.CallRefundsMicro),
                     }
             ),
-            .. Terms is null && !Used.IsEmpty ? Array.Empty<PayerChannelView>() : [View()],
+            .. Terms is null && !EarlierChannels.IsEmpty ? Array.Empty<PayerChannelView>() : [ToView()],
         ]);
 
-    private static ulong CostOf(PayerChannelEvents.Resolved resolved, PayerChannelEvents.VoucherIssued flying) =>
-        resolved.CostMicro > 0 ? Math.Min(resolved.CostMicro, flying.PriceMicro) : flying.PriceMicro;
+    private static ulong GetCost(PayerChannelEvents.Resolved resolved, PayerChannelEvents.VoucherIssued inFlight) =>
+        resolved.CostMicro > 0 ? Math.Min(resolved.CostMicro, inFlight.PriceMicro) : inFlight.PriceMicro;
 
     /// <summary>
     /// Returns whether the earlier channel at an index was replaced without being closed. A channel stays current while its successor is only proposed.
     /// </summary>
-    private bool IsReplaced(int at) => !Used[at].IsClosed && !(at == Used.Count - 1 && Terms is not null && !IsOpen);
+    private bool IsReplaced(int index) => !EarlierChannels[index].IsClosed && !(index == EarlierChannels.Count - 1 && Terms is not null && !IsOpen);
 
-    private ImmutableArray<PayerChannelEvents.RefundAwaited> WithLast(PayerChannelEvents.RefundAwaited paid) =>
+    private ImmutableArray<PayerChannelEvents.RefundAwaited> AppendLastPaid(PayerChannelEvents.RefundAwaited paid) =>
         [.. LastPaid.Length < ChannelLimits.MaxLastPaid ? LastPaid : LastPaid[1..], paid];
 
     private PayerChannelState Retire(bool isClosed, ulong settledMicro) =>
         this with
         {
-            Used = Used.Add(
+            EarlierChannels = EarlierChannels.Add(
                 new EarlierChannel(Terms!, SignedMicro, AcceptedMicro, Vouchers, DepositMicro, settledMicro, isClosed, Funded)
                 {
                     CallRefundsMicro = CallRefundsMicro,
@@ -229,5 +229,5 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             ToppingUpMicro = 0,
         };
 
-    private Amount Micro(ulong micro) => new(micro, Currency);
+    private Amount ToAmount(ulong micro) => new(micro, Currency);
 }

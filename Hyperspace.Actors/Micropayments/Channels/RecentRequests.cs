@@ -17,10 +17,10 @@ internal sealed record RecentRequests<T>
     private ImmutableQueue<string> Order { get; init; } = [];
 
     /// <summary>The IDs of requests that are requeued instead of evicted when they become the oldest.</summary>
-    private ImmutableHashSet<string> Spared { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
+    private ImmutableHashSet<string> SecondChance { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>Whether any request has been evicted.</summary>
-    public bool Forgot { get; init; }
+    public bool HasEvicted { get; init; }
 
     /// <summary>The number of tracked requests.</summary>
     public int Count => ById.Count;
@@ -34,27 +34,27 @@ internal sealed record RecentRequests<T>
     /// <summary>Returns a copy with the request added or updated. An updated request keeps its position.</summary>
     /// <param name="id">The request ID.</param>
     /// <param name="request">The request to store.</param>
-    /// <param name="goesOn">
+    /// <param name="isActive">
     /// Whether the request can be updated again, like a metered stream. If true, an update exempts the request from its next eviction.
     /// </param>
-    public RecentRequests<T> With(string id, T request, bool goesOn = false)
+    public RecentRequests<T> With(string id, T request, bool isActive = false)
     {
         if (ById.ContainsKey(id))
         {
-            return this with { ById = ById.SetItem(id, request), Spared = goesOn ? Spared.Add(id) : Spared };
+            return this with { ById = ById.SetItem(id, request), SecondChance = isActive ? SecondChance.Add(id) : SecondChance };
         }
 
-        var kept = ById.Count < Capacity ? this : WithoutOldest();
-        return kept with { ById = kept.ById.Add(id, request), Order = kept.Order.Enqueue(id) };
+        var trimmed = ById.Count < Capacity ? this : WithoutOldest();
+        return trimmed with { ById = trimmed.ById.Add(id, request), Order = trimmed.Order.Enqueue(id) };
     }
 
     /// <summary>Evicts the oldest request. A request with an exemption uses it up and moves to the end of the queue instead.</summary>
     private RecentRequests<T> WithoutOldest()
     {
-        var (order, spared) = (Order.Dequeue(out var oldest), Spared);
-        while (spared.Contains(oldest))
+        var (order, secondChance) = (Order.Dequeue(out var oldest), SecondChance);
+        while (secondChance.Contains(oldest))
         {
-            spared = spared.Remove(oldest);
+            secondChance = secondChance.Remove(oldest);
             order = order.Enqueue(oldest).Dequeue(out oldest);
         }
 
@@ -62,8 +62,8 @@ internal sealed record RecentRequests<T>
         {
             ById = ById.Remove(oldest),
             Order = order,
-            Spared = spared,
-            Forgot = true,
+            SecondChance = secondChance,
+            HasEvicted = true,
         };
     }
 }

@@ -53,10 +53,10 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
                     // Either a rejected earlier attempt used this ID, or a concurrent attempt is slightly ahead. The next iteration waits for a concurrent
                     // attempt.
                     continue;
-                case Refusal { Code: ErrorCodes.PaymentPending } late:
+                case Refusal { Code: ErrorCodes.PaymentPending } timeout:
                     // The reservation may still succeed, but no payment would follow, so release it.
                     await ReleaseAsync(requestId, "The request to the session timed out.").ConfigureAwait(false);
-                    return late;
+                    return timeout;
                 case var refusal:
                     return refusal;
             }
@@ -69,7 +69,7 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
         switch (outcome)
         {
             case PaymentStatus { Outcome: PaymentOutcome.Accepted } paid:
-                await AskAsync(new SessionCommands.Commit(_session, requestId, paid.Cost, Step(paid.Cost, error: null))).ConfigureAwait(false);
+                await AskAsync(new SessionCommands.Commit(_session, requestId, paid.Cost, CreateTraceStep(paid.Cost, error: null))).ConfigureAwait(false);
                 break;
             case PaymentStatus { Outcome: PaymentOutcome.Refused }:
                 await ReleaseAsync(requestId, "The payee rejected the payment.").ConfigureAwait(false);
@@ -85,8 +85,8 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
         return outcome is PaymentStatus status ? status with { RequestId = send.RequestId } : outcome;
     }
 
-    private Task<object> ReleaseAsync(string requestId, string why) =>
-        AskAsync(new SessionCommands.Release(_session, requestId, Step(Amount.Zero(send.Amount.Currency), why)));
+    private Task<object> ReleaseAsync(string requestId, string reason) =>
+        AskAsync(new SessionCommands.Release(_session, requestId, CreateTraceStep(Amount.Zero(send.Amount.Currency), reason)));
 
     private async Task<object> AskAsync(ISessionMessage message)
     {
@@ -108,6 +108,6 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
         }
     }
 
-    private TraceStep Step(Amount cost, string? error) =>
+    private TraceStep CreateTraceStep(Amount cost, string? error) =>
         new(0, StepKinds.Payment, _operation, _startedAt, time.GetUtcNow() - _startedAt, cost, error is null, error, null, null);
 }

@@ -26,41 +26,41 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
     private const int Word = 32;
 
     // Payers choose the escrow address, so the cache must be bounded.
-    private const int MaxKept = 256;
+    private const int MaxCachedDomains = 256;
     private static readonly byte[] TypeHash = Keccak256.Hash("Voucher(bytes32 channelId,uint128 cumulativeAmount)"u8);
-    private static readonly ConcurrentDictionary<Key, VoucherDomain> Kept = new();
+    private static readonly ConcurrentDictionary<Key, VoucherDomain> Cache = new();
 
     private readonly byte[] _separator = new TypedDataDomain(name, "1", chainId, escrow.ToArray()).ComputeSeparator();
 
     /// <summary>Returns the voucher domain for a channel's terms.</summary>
-    public static VoucherDomain Of(ChannelTerms terms)
+    public static VoucherDomain FromTerms(ChannelTerms terms)
     {
-        var name = NameOf((ChannelDomain)terms.Domain);
+        var name = GetName((ChannelDomain)terms.Domain);
         var escrow = terms.Escrow.Span;
         var key = new Key(name, terms.ChainId, BinaryPrimitives.ReadUInt128BigEndian(escrow), BinaryPrimitives.ReadUInt32BigEndian(escrow[16..]));
-        if (Kept.TryGetValue(key, out var kept))
+        if (Cache.TryGetValue(key, out var cached))
         {
-            return kept;
+            return cached;
         }
 
         var domain = new VoucherDomain(name, terms.ChainId, escrow);
-        if (Kept.Count < MaxKept)
+        if (Cache.Count < MaxCachedDomains)
         {
-            Kept.TryAdd(key, domain);
+            Cache.TryAdd(key, domain);
         }
 
         return domain;
     }
 
     /// <summary>Computes the 32-byte digest that the payer signs for a cumulative amount in token units.</summary>
-    public byte[] Digest(ReadOnlySpan<byte> channelId, UInt128 cumulative)
+    public byte[] ComputeDigest(ReadOnlySpan<byte> channelId, UInt128 cumulative)
     {
         var digest = new byte[Keccak256.Size];
         WriteDigest(channelId, cumulative, digest);
         return digest;
     }
 
-    /// <summary>Computes a voucher digest like <see cref="Digest"/> and writes it to a 32-byte buffer.</summary>
+    /// <summary>Computes a voucher digest like <see cref="ComputeDigest"/> and writes it to a 32-byte buffer.</summary>
     public void WriteDigest(ReadOnlySpan<byte> channelId, UInt128 cumulative, Span<byte> digest)
     {
         Span<byte> encoded = stackalloc byte[3 * Word];
@@ -71,7 +71,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
         TypedData.WriteDigest(_separator, encoded, digest);
     }
 
-    private static string NameOf(ChannelDomain domain) =>
+    private static string GetName(ChannelDomain domain) =>
         domain switch
         {
             ChannelDomain.Native => Native,
@@ -94,7 +94,7 @@ internal sealed class VoucherSigner(IWallet wallet)
         Span<byte> id = stackalloc byte[ChannelIds.Size];
         Span<byte> digest = stackalloc byte[Keccak256.Size];
         ChannelIds.Write(terms, id);
-        VoucherDomain.Of(terms).WriteDigest(id, cumulativeMicro, digest);
+        VoucherDomain.FromTerms(terms).WriteDigest(id, cumulativeMicro, digest);
         return new Voucher
         {
             ChannelId = ByteString.CopyFrom(id),
@@ -110,13 +110,13 @@ internal sealed class VoucherSigner(IWallet wallet)
 /// <param name="library">The secp256k1 implementation, or null to use the default.</param>
 internal sealed class VoucherVerifier(ReadOnlyMemory<byte> channelId, ChannelTerms terms, ISecp256k1? library = null)
 {
-    private readonly VoucherDomain _domain = VoucherDomain.Of(terms);
-    private readonly byte[] _signer = ChannelIds.SignerOf(terms).ToArray();
+    private readonly VoucherDomain _domain = VoucherDomain.FromTerms(terms);
+    private readonly byte[] _signer = ChannelIds.GetSigner(terms).ToArray();
     private readonly ISecp256k1 _library = library ?? Secp256k1.Library;
 
     /// <summary>Returns whether a voucher belongs to the channel with the specified terms and is signed by its authorized signer.</summary>
     public static bool IsSigned(ChannelTerms terms, Voucher voucher, ISecp256k1? library = null) =>
-        new VoucherVerifier(ChannelIds.Of(terms), terms, library).IsSigned(voucher);
+        new VoucherVerifier(ChannelIds.Compute(terms), terms, library).IsSigned(voucher);
 
     /// <summary>Returns whether a voucher belongs to this channel and is signed by its authorized signer.</summary>
     public bool IsSigned(Voucher voucher)

@@ -24,13 +24,13 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private const int MaxSettling = 64;
     private const int MinEventsPerSnapshot = 1000;
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan RetryEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(10);
 
     private readonly PayOptions _options;
     private readonly TimeProvider _time;
     private readonly IReadOnlyActorRegistry _registry;
-    private readonly ChargeTimes _times;
+    private readonly ChargeTimeouts _times;
     private readonly HashSet<string> _settling = new(StringComparer.Ordinal);
     private readonly Queue<(IActorRef Sender, ChargeCommands.Accept Accept)> _unlisted = new();
     private readonly HashSet<string> _unwritten = new(StringComparer.Ordinal);
@@ -38,12 +38,12 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private List<object> _events = [];
     private List<(IActorRef To, object Reply)> _replies = [];
     private List<(IActorRef To, object Reply)> _writing = [];
-    private int _left;
-    private bool _listed;
+    private int _pendingWrites;
+    private bool _isListed;
     private long _snapshotAt;
     private DateTimeOffset _retriedAt;
 
-    public ChargeActor(PayerKey payerKey, PayOptions options, ChargeTimes times, TimeProvider time, IReadOnlyActorRegistry registry)
+    public ChargeActor(PayerKey payerKey, PayOptions options, ChargeTimeouts times, TimeProvider time, IReadOnlyActorRegistry registry)
         : base("charge-" + payerKey, Journals.Payments)
     {
         (_state, _options, _times, _time, _registry) = (new ChargeState(payerKey), options, times, time, registry);
@@ -51,29 +51,29 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         Recover<SnapshotOffer>(offer => (_state, _snapshotAt) = (((ChargeSnapshot)offer.Snapshot).State, offer.Metadata.SequenceNr));
         Recover<ChargeEvents.Accepted>(e => _state = _state.Apply(e));
         Recover<ChargeEvents.Served>(e => _state = _state.Apply(e));
-        Recover<ChargeEvents.GivenBack>(e => _state = _state.Apply(e));
+        Recover<ChargeEvents.Refunded>(e => _state = _state.Apply(e));
         Recover<ChargeEvents.Settled>(e => _state = _state.Apply(e));
         Recover<ChargeEvents.Failed>(e => _state = _state.Apply(e));
         Recover<ChargeEvents.Retried>(e => _state = _state.Apply(e));
         Recover<RecoveryCompleted>(_ =>
         {
             Context.SetReceiveTimeout(IdleTimeout);
-            WatchDue();
+            UpdateSettlementTimer();
         });
 
         Command<ChargeCommands.Accept>(Accept);
         Command<ChargeCommands.Served>(served => PersistAndReply(_state.Decide(served)));
         Command<ChargeCommands.Failed>(failed => PersistAndReply(_state.Decide(failed, _time.GetUtcNow())));
-        Command<ChargeCommands.Get>(_ => PersistAndReply(new ChargeDecision(null, _state.View())));
+        Command<ChargeCommands.Get>(_ => PersistAndReply(new ChargeDecision(null, _state.ToView())));
         Command<ChargeCommands.Settle>(_ =>
         {
-            Settle(_state.Served(_time.GetUtcNow()));
-            PersistAndReply(new ChargeDecision(null, _state.View()));
+            Settle(_state.GetSettleable(_time.GetUtcNow()));
+            PersistAndReply(new ChargeDecision(null, _state.ToView()));
         });
         Command<Listed>(OnListed);
         Command<Tick>(_ => CheckSettlements());
         Command<SettlementProgress>(OnSettlement);
-        Command<ReceiveTimeout>(_ => Rest());
+        Command<ReceiveTimeout>(_ => PassivateIfIdle());
         Command<ChargedPayerListed>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Failed to remove {0} from the payer list: {1}", PersistenceId, refusal.Message));
         Command<StopEntity>(_ => Context.Stop(Self));
@@ -97,7 +97,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             return;
         }
 
-        if (!_listed)
+        if (!_isListed)
         {
             // Add the payer to the list before accepting a charge, so that its actor is reactivated after a restart.
             _unlisted.Enqueue((Sender, accept));
@@ -106,23 +106,23 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
                 _registry
                     .Get<ActorKeys.ChargedPayers>()
                     .Ask<object>(new ChargedPayerCommands.Add(_state.PayerKey), ListTimeout)
-                    .PipeTo(Self, success: answer => new Listed(answer is ChargedPayerListed), failure: _ => new Listed(false));
+                    .PipeTo(Self, success: reply => new Listed(reply is ChargedPayerListed), failure: _ => new Listed(false));
             }
 
             return;
         }
 
-        Take(Sender, accept);
+        ProcessAccept(Sender, accept);
     }
 
     private void OnListed(Listed listed)
     {
-        _listed = listed.Ok;
+        _isListed = listed.Ok;
         while (_unlisted.TryDequeue(out var waiting))
         {
             if (listed.Ok)
             {
-                Take(waiting.Sender, waiting.Accept);
+                ProcessAccept(waiting.Sender, waiting.Accept);
             }
             else
             {
@@ -131,7 +131,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         }
     }
 
-    private void Take(IActorRef sender, ChargeCommands.Accept accept)
+    private void ProcessAccept(IActorRef sender, ChargeCommands.Accept accept)
     {
         var now = DateTimeOffset.FromUnixTimeMilliseconds(_time.GetUtcNow().ToUnixTimeMilliseconds());
         var decision = _state.Decide(accept, _options, now);
@@ -143,16 +143,16 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         PersistAndReply(decision, sender);
         switch (decision.Reply)
         {
-            case Refusal { Code: ErrorCodes.PayerOwes } when now - _retriedAt >= RetryEvery:
+            case Refusal { Code: ErrorCodes.PayerOwes } when now - _retriedAt >= RetryInterval:
                 _retriedAt = now;
-                foreach (var retried in _state.Retry(now))
+                foreach (var retried in _state.GetRetries(now))
                 {
                     PersistAndReply(new ChargeDecision(retried, new object()), ActorRefs.Nobody);
                 }
 
                 break;
             case Refusal { Code: ErrorCodes.RateLimited } when _settling.Count < MaxSettling:
-                Settle(_state.Served(now));
+                Settle(_state.GetSettleable(now));
                 break;
         }
     }
@@ -162,11 +162,11 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private void PersistAndReply(ChargeDecision decision, IActorRef replyTo)
     {
         _replies.Add((replyTo, decision.Reply));
-        if (decision.Event is { } happening)
+        if (decision.Event is { } evt)
         {
-            _state = _state.Apply(happening);
-            _events.Add(happening);
-            if (happening is ChargeEvents.Served served)
+            _state = _state.Apply(evt);
+            _events.Add(evt);
+            if (evt is ChargeEvents.Served served)
             {
                 _unwritten.Add(served.PaymentId);
             }
@@ -178,7 +178,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     /// <summary>Persists the pending events. If a write is already in progress, the events are written together after it completes.</summary>
     private void Write()
     {
-        if (_left > 0)
+        if (_pendingWrites > 0)
         {
             return;
         }
@@ -186,38 +186,38 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         (_writing, _replies) = (_replies, []);
         if (_events.Count == 0)
         {
-            Reply();
+            SendReplies();
             return;
         }
 
         var events = _events;
-        (_events, _left) = ([], events.Count);
-        PersistAllAsync(events, happened =>
+        (_events, _pendingWrites) = ([], events.Count);
+        PersistAllAsync(events, evt =>
         {
-            if (happened is ChargeEvents.Served served)
+            if (evt is ChargeEvents.Served served)
             {
                 _unwritten.Remove(served.PaymentId);
             }
 
-            if (happened is ChargeEvents.Accepted accepted)
+            if (evt is ChargeEvents.Accepted accepted)
             {
                 PeerTelemetry.Earned(accepted.Authorization.Value);
             }
-            else if (happened is ChargeEvents.GivenBack back && _state.Payments.TryGetValue(back.PaymentId, out var payment))
+            else if (evt is ChargeEvents.Refunded refunded && _state.Payments.TryGetValue(refunded.PaymentId, out var payment))
             {
                 PeerTelemetry.Returned(payment.Authorization.Value);
             }
 
-            ChargeFaults.HitAfter(happened);
-            if (--_left == 0)
+            ChargeFaults.HitAfter(evt);
+            if (--_pendingWrites == 0)
             {
-                Reply();
-                Written(events);
+                SendReplies();
+                OnBatchPersisted(events);
             }
         });
     }
 
-    private void Written(List<object> events)
+    private void OnBatchPersisted(List<object> events)
     {
         if (LastSequenceNr - _snapshotAt >= Math.Max(MinEventsPerSnapshot, _state.Payments.Count) && _events.Count == 0)
         {
@@ -225,10 +225,10 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             SaveSnapshot(new ChargeSnapshot(_state));
         }
 
-        WatchDue();
+        UpdateSettlementTimer();
         if (_settling.Count < MaxSettling)
         {
-            Settle(_state.DueAfter(events, _options, _time.GetUtcNow()));
+            Settle(_state.GetDueAfter(events, _options, _time.GetUtcNow()));
         }
 
         if (_events.Count > 0 || _replies.Count > 0)
@@ -237,7 +237,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         }
     }
 
-    private void Reply()
+    private void SendReplies()
     {
         foreach (var (to, reply) in _writing)
         {
@@ -264,16 +264,16 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         _unlisted.Clear();
     }
 
-    private void Rest()
+    private void PassivateIfIdle()
     {
-        if (_state.UnsettledMicro > 0 || _left > 0 || _unlisted.Count > 0 || !_state.InService.IsEmpty)
+        if (_state.UnsettledMicro > 0 || _pendingWrites > 0 || _unlisted.Count > 0 || !_state.InService.IsEmpty)
         {
             return;
         }
 
-        if (_listed)
+        if (_isListed)
         {
-            _listed = false;
+            _isListed = false;
             _registry.Get<ActorKeys.ChargedPayers>().Tell(new ChargedPayerCommands.Remove(_state.PayerKey));
         }
 

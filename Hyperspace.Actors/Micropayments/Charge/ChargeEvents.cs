@@ -17,7 +17,7 @@ internal static class ChargeEvents
     public sealed record Served(string PaymentId, int Status, string BodyHash) : CallEnded;
 
     /// <summary>A payment was refunded because its request was not served. The authorization is never settled, so the payer is not charged.</summary>
-    public sealed record GivenBack(string PaymentId, string Reason, DateTimeOffset At);
+    public sealed record Refunded(string PaymentId, string Reason, DateTimeOffset At);
 
     /// <summary>A payment was settled on chain.</summary>
     /// <param name="PaymentId">The payment ID.</param>

@@ -20,10 +20,10 @@ public static class ChargeExtensions
     /// <see cref="ActorKeys.Chain"/> in the registry.
     /// </summary>
     public static AkkaConfigurationBuilder WithCharges(this AkkaConfigurationBuilder builder, PeerOptions options) =>
-        builder.WithCharges(options, new ChargeTimes());
+        builder.WithCharges(options, new ChargeTimeouts());
 
     /// <summary>Registers the charge actors with custom timeouts.</summary>
-    internal static AkkaConfigurationBuilder WithCharges(this AkkaConfigurationBuilder builder, PeerOptions options, ChargeTimes times) =>
+    internal static AkkaConfigurationBuilder WithCharges(this AkkaConfigurationBuilder builder, PeerOptions options, ChargeTimeouts timeouts) =>
         builder
             .WithJournalFormat("hyperspace-charge", SerializerIds.Charge, ChargeJournal.Format)
             .WithEntities<ActorKeys.ChargedPayers>(
@@ -37,7 +37,7 @@ public static class ChargeExtensions
                 {
                     var pay = options.Pay ?? new PayOptions { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
                     var time = resolver.GetService<TimeProvider>();
-                    return key => ActorProps.Create(() => new ChargeActor(new PayerKey(key), pay, times, time, registry));
+                    return key => ActorProps.Create(() => new ChargeActor(new PayerKey(key), pay, timeouts, time, registry));
                 },
                 EntityExtensions.CreateIdExtractor<IChargeMessage>(message => message.PayerKey.Value)
             )

@@ -15,7 +15,7 @@ internal static class ChargeFaults
     public const string Served = "charge.served";
 
     /// <summary>The fault point after the refund for a failed tool call is persisted.</summary>
-    public const string GivenBack = "charge.given-back";
+    public const string Refunded = "charge.given-back";
 
     /// <summary>The fault point after a successful settlement is persisted.</summary>
     public const string Settled = "charge.settled";
@@ -27,26 +27,26 @@ internal static class ChargeFaults
     public const string Retried = "charge.retried";
 
     // These points are hit right after an event is persisted, before any reply or notification is sent.
-    private static readonly Dictionary<Type, string> After = new()
+    private static readonly Dictionary<Type, string> PointsAfterEvent = new()
     {
         [typeof(ChargeEvents.Accepted)] = Accepted,
         [typeof(ChargeEvents.Served)] = Served,
-        [typeof(ChargeEvents.GivenBack)] = GivenBack,
+        [typeof(ChargeEvents.Refunded)] = Refunded,
         [typeof(ChargeEvents.Settled)] = Settled,
         [typeof(ChargeEvents.Failed)] = Failed,
         [typeof(ChargeEvents.Retried)] = Retried,
     };
 
     /// <summary>All charge fault points.</summary>
-    public static IReadOnlyList<string> All { get; } = [Ran, .. After.Values];
+    public static IReadOnlyList<string> All { get; } = [Ran, .. PointsAfterEvent.Values];
 
     /// <summary>Crashes the process if the specified fault point is armed.</summary>
     public static void Hit(string point) => FaultPoints.Hit(point);
 
     /// <summary>Crashes the process if the fault point for the specified event is armed. Call this method after the event is persisted.</summary>
-    public static void HitAfter(object happened)
+    public static void HitAfter(object evt)
     {
-        if (FaultPoints.IsArmed && After.TryGetValue(happened.GetType(), out var point))
+        if (FaultPoints.IsArmed && PointsAfterEvent.TryGetValue(evt.GetType(), out var point))
         {
             FaultPoints.Hit(point);
         }

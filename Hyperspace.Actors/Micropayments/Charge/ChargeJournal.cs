@@ -26,7 +26,7 @@ internal static class ChargeJournal
                     },
                 m => new(m.PaymentId, m.Status, m.BodyHash)
             )
-            .Map<ChargeEvents.GivenBack, Journal.ChargeGivenBack>(
+            .Map<ChargeEvents.Refunded, Journal.ChargeGivenBack>(
                 "charge-given-back:1",
                 e =>
                     new()
@@ -118,8 +118,8 @@ internal static class ChargeJournal
             PayerKey = snapshot.State.PayerKey.Value,
             SettledMicro = snapshot.State.SettledMicro,
             ServedMicro = snapshot.State.ServedMicro,
-            GivenBackMicro = snapshot.State.GivenBackMicro,
-            UncoveredUnixMs = { snapshot.State.Uncovered },
+            GivenBackMicro = snapshot.State.RefundedMicro,
+            UncoveredUnixMs = { snapshot.State.UncoveredRefundTimes },
             Payments =
             {
                 snapshot.State.Payments.Values.Select(p => new Journal.ChargePayment
@@ -160,11 +160,11 @@ internal static class ChargeJournal
                 Keys = m.Keys.Aggregate(new RecentRequests<string>(), (keys, k) => keys.With(k.IdempotencyKey, k.PaymentId)),
                 Open = open.Select(p => p.Authorization.PaymentId).ToImmutableHashSet(StringComparer.Ordinal),
                 UnsettledMicro = Sum(open),
-                UnsettledOn = open.GroupBy(p => (p.Authorization.ChainId, p.Authorization.Token)).ToImmutableDictionary(g => g.Key, Sum),
+                UnsettledByToken = open.GroupBy(p => (p.Authorization.ChainId, p.Authorization.Token)).ToImmutableDictionary(g => g.Key, Sum),
                 SettledMicro = m.SettledMicro,
                 ServedMicro = m.ServedMicro,
-                GivenBackMicro = m.GivenBackMicro,
-                Uncovered = [.. m.UncoveredUnixMs],
+                RefundedMicro = m.GivenBackMicro,
+                UncoveredRefundTimes = [.. m.UncoveredUnixMs],
                 OwedMicro = Sum(payments.Where(p => p.Settlement == SettlementStatus.Failed)),
             }
         );

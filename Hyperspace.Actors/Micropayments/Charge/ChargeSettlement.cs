@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 internal static class ChargeSettlement
 {
     /// <summary>Creates the transaction intent that settles a payment on chain.</summary>
-    public static ChainCommands.Submit Of(ChargePayment payment)
+    public static ChainCommands.Submit CreateIntent(ChargePayment payment)
     {
         var a = payment.Authorization;
         var transfer = new TransferAuthorization(Bytes(a.From), Bytes(a.To), a.Value.MicroUnits, a.ValidAfter, a.ValidBefore, Bytes(a.Nonce));

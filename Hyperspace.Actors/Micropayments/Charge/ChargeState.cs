@@ -20,7 +20,7 @@ internal enum SettlementStatus
     Failed,
 
     /// <summary>The payment will never be settled, because its tool failed or never ran.</summary>
-    GivenBack,
+    Refunded,
 }
 
 /// <summary>An accepted payment authorization and its progress.</summary>
@@ -60,10 +60,10 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public const int MaxPayments = 100_000;
 
     // Expired payments are pruned once per this many payments.
-    private const int ForgetEvery = 256;
+    private const int PruneEvery = 256;
 
     /// <summary>The maximum length of an idempotency key, in characters.</summary>
-    public const int MaxIdempotencyKey = 255;
+    public const int MaxIdempotencyKeyLength = 255;
 
     /// <summary>The tolerated clock skew between the payee and the chain.</summary>
     public static readonly TimeSpan ClockSkew = TimeSpan.FromSeconds(30);
@@ -71,7 +71,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// <summary>
     /// The maximum time until an authorization becomes valid. This allows for a payer's clock that is ahead. Settlement waits until the authorization is valid.
     /// </summary>
-    public static readonly TimeSpan MaxAhead = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan MaxStartDelay = TimeSpan.FromMinutes(5);
 
     public ImmutableDictionary<string, ChargePayment> Payments { get; init; } = ImmutableDictionary.Create<string, ChargePayment>(StringComparer.Ordinal);
 
@@ -85,7 +85,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public ulong UnsettledMicro { get; init; }
 
     /// <summary>The unsettled totals by chain and token. Zero totals are omitted.</summary>
-    public ImmutableDictionary<(ulong ChainId, string Token), ulong> UnsettledOn { get; init; } = ImmutableDictionary<(ulong, string), ulong>.Empty;
+    public ImmutableDictionary<(ulong ChainId, string Token), ulong> UnsettledByToken { get; init; } = ImmutableDictionary<(ulong, string), ulong>.Empty;
 
     public ulong SettledMicro { get; init; }
 
@@ -95,33 +95,33 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public ImmutableHashSet<string> InService { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>The payments that this process has submitted to the chain. A submitted authorization is publicly readable.</summary>
-    public ImmutableHashSet<string> Shown { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
+    public ImmutableHashSet<string> Submitted { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>The total cost of served calls, in micro-units.</summary>
     public ulong ServedMicro { get; init; }
 
     /// <summary>The total refunded for failed calls, in micro-units.</summary>
-    public ulong GivenBackMicro { get; init; }
+    public ulong RefundedMicro { get; init; }
 
     /// <summary>The times of the most recent refunds that were not covered by served calls, in Unix milliseconds.</summary>
-    public ImmutableList<long> Uncovered { get; init; } = [];
+    public ImmutableList<long> UncoveredRefundTimes { get; init; } = [];
 
     private Currency Currency => Currency.Parse(PayerKey.Value[(PayerKey.Value.IndexOf(':', StringComparison.Ordinal) + 1)..]);
 
     public ChargeDecision Decide(ChargeCommands.Accept accept, PayOptions options, DateTimeOffset now)
     {
         var authorization = accept.Authorization;
-        if (accept.IdempotencyKey is { } key && Keys.TryGet(key, out var paidBy) && Payments.TryGetValue(paidBy, out var named))
+        if (accept.IdempotencyKey is { } key && Keys.TryGet(key, out var paidBy) && Payments.TryGetValue(paidBy, out var original))
         {
-            if (named.Fingerprint != accept.Fingerprint)
+            if (original.Fingerprint != accept.Fingerprint)
             {
                 return Refuse(ErrorCodes.Conflict, "This Idempotency-Key was already used for a different request. Nothing was charged. Use a new key.");
             }
 
             // A refunded request can be paid again with the same idempotency key.
-            if (named.Settlement != SettlementStatus.GivenBack || paidBy == authorization.PaymentId)
+            if (original.Settlement != SettlementStatus.Refunded || paidBy == authorization.PaymentId)
             {
-                return new ChargeDecision(null, Known(named));
+                return new ChargeDecision(null, CreateRepeatedReply(original));
             }
         }
 
@@ -132,13 +132,13 @@ internal sealed record ChargeState(PayerKey PayerKey)
                         ErrorCodes.Conflict,
                         "This credential already paid for a different request and was not charged again. Use a new challenge to pay for this request."
                     )
-                : !accept.IsSecret && (Shown.Contains(authorization.PaymentId) || known.Settlement is SettlementStatus.Settled or SettlementStatus.Failed)
+                : !accept.IsSecret && (Submitted.Contains(authorization.PaymentId) || known.Settlement is SettlementStatus.Settled or SettlementStatus.Failed)
                     ? Refuse(
                         ErrorCodes.AlreadyServed,
                         "This request was already paid and served, and was not charged again. "
                             + "The credential is now public on chain, so the response can be retrieved only with the original Idempotency-Key."
                     )
-                : new ChargeDecision(null, Known(known));
+                : new ChargeDecision(null, CreateRepeatedReply(known));
         }
 
         var micro = authorization.Value.MicroUnits;
@@ -156,12 +156,12 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             return Refuse(
                 ErrorCodes.PayerOwes,
-                $"Earlier payments of {Micro(OwedMicro)} from this address could not be settled. Fund the address. "
+                $"Earlier payments of {ToAmount(OwedMicro)} from this address could not be settled. Fund the address. "
                     + $"Requests will be served again after the amount is settled."
             );
         }
 
-        if (Payments.Count >= MaxPayments && !Payments.Values.Any(payment => IsOver(payment, now)))
+        if (Payments.Count >= MaxPayments && !Payments.Values.Any(payment => CanPrune(payment, now)))
         {
             return Refuse(
                 ErrorCodes.RateLimited,
@@ -174,17 +174,17 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             return Refuse(
                 ErrorCodes.RateLimited,
-                $"This payment would exceed the {Micro(options.MaxUnsettledMicro)} limit on unsettled payments, because {Micro(UnsettledMicro)} from "
+                $"This payment would exceed the {ToAmount(options.MaxUnsettledMicro)} limit on unsettled payments, because {ToAmount(UnsettledMicro)} from "
                     + $"this address is still being settled. Nothing was charged. Try again in a minute."
             );
         }
 
-        var open = UnsettledOn.GetValueOrDefault((authorization.ChainId, authorization.Token));
+        var open = UnsettledByToken.GetValueOrDefault((authorization.ChainId, authorization.Token));
         if (micro + open > accept.Funds.MicroUnits)
         {
             return Refuse(
                 ErrorCodes.PaymentInsufficient,
-                $"Insufficient funds: the address holds {accept.Funds} on chain {authorization.ChainId}, of which {Micro(open)} is committed to "
+                $"Insufficient funds: the address holds {accept.Funds} on chain {authorization.ChainId}, of which {ToAmount(open)} is committed to "
                     + $"unsettled payments. Nothing was charged. Fund the address first."
             );
         }
@@ -193,18 +193,18 @@ internal sealed record ChargeState(PayerKey PayerKey)
         return new ChargeDecision(accepted, new ChargeAccepted(PayerKey, authorization.PaymentId, IsDuplicate: false, WasServed: false));
     }
 
-    private ChargeAccepted Known(ChargePayment payment) =>
-        new(PayerKey, payment.Authorization.PaymentId, IsDuplicate: true, payment.IsServed) { WasRefunded = payment.Settlement == SettlementStatus.GivenBack };
+    private ChargeAccepted CreateRepeatedReply(ChargePayment payment) =>
+        new(PayerKey, payment.Authorization.PaymentId, IsDuplicate: true, payment.IsServed) { WasRefunded = payment.Settlement == SettlementStatus.Refunded };
 
     public ChargeDecision Decide(ChargeCommands.Served served)
     {
-        if (!Payments.TryGetValue(served.PaymentId, out var payment) || payment.IsServed || payment.Settlement == SettlementStatus.GivenBack)
+        if (!Payments.TryGetValue(served.PaymentId, out var payment) || payment.IsServed || payment.Settlement == SettlementStatus.Refunded)
         {
-            return new ChargeDecision(null, View());
+            return new ChargeDecision(null, ToView());
         }
 
-        var happened = new ChargeEvents.Served(served.PaymentId, served.Status, served.BodyHash) { Outcome = served.Outcome };
-        return new ChargeDecision(happened, Apply(happened).View());
+        var evt = new ChargeEvents.Served(served.PaymentId, served.Status, served.BodyHash) { Outcome = served.Outcome };
+        return new ChargeDecision(evt, Apply(evt).ToView());
     }
 
     /// <summary>Decides whether to refund a failed tool call. The refund limits are the same as for payment channels.</summary>
@@ -213,19 +213,19 @@ internal sealed record ChargeState(PayerKey PayerKey)
         if (
             !Payments.TryGetValue(failed.PaymentId, out var payment)
             || payment.Settlement != SettlementStatus.Open
-            || (payment.IsServed && !MayTakeBack(failed))
+            || (payment.IsServed && !CanReverseCharge(failed))
         )
         {
-            return new ChargeDecision(null, new ChargeEnded(PayerKey, failed.PaymentId, payment?.Settlement == SettlementStatus.GivenBack));
+            return new ChargeDecision(null, new ChargeEnded(PayerKey, failed.PaymentId, payment?.Settlement == SettlementStatus.Refunded));
         }
 
         var isFree =
             failed.PayerWasNotified
-            || Covers(payment.Micro)
-            || Uncovered.Count(at => at > (now - ChannelLimits.RefundWindow).ToUnixTimeMilliseconds()) < ChannelLimits.RefundsPerWindow;
+            || IsRefundCovered(payment.Micro)
+            || UncoveredRefundTimes.Count(at => at > (now - ChannelLimits.RefundWindow).ToUnixTimeMilliseconds()) < ChannelLimits.RefundsPerWindow;
         return new ChargeDecision(
             isFree
-                ? new ChargeEvents.GivenBack(failed.PaymentId, failed.Reason, now)
+                ? new ChargeEvents.Refunded(failed.PaymentId, failed.Reason, now)
                 : new ChargeEvents.Served(failed.PaymentId, failed.Status, failed.BodyHash) { Outcome = failed.Outcome },
             new ChargeEnded(PayerKey, failed.PaymentId, isFree)
         );
@@ -235,9 +235,9 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// Returns whether a recorded charge can be reversed, which is possible only until the payment is submitted to the chain. A reversal is needed if this
     /// actor timed out and the payer received a response that nothing was charged.
     /// </summary>
-    private bool MayTakeBack(ChargeCommands.Failed failed) => failed.PayerWasNotified && !Shown.Contains(failed.PaymentId);
+    private bool CanReverseCharge(ChargeCommands.Failed failed) => failed.PayerWasNotified && !Submitted.Contains(failed.PaymentId);
 
-    private bool Covers(ulong micro) => GivenBackMicro + micro <= ServedMicro;
+    private bool IsRefundCovered(ulong micro) => RefundedMicro + micro <= ServedMicro;
 
     /// <summary>Returns the event for a settlement's outcome, or null if the settlement is pending or its outcome was already recorded.</summary>
     public object? Decide(string paymentId, Contracts.Chain.ChainIntentView intent)
@@ -261,26 +261,26 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// <summary>
     /// Returns a retry event for each failed settlement whose authorization is still valid. Called when a payer with a debt sends another request.
     /// </summary>
-    public IReadOnlyList<ChargeEvents.Retried> Retry(DateTimeOffset now) =>
-        [.. Payments.Where(p => p.Value.Settlement == SettlementStatus.Failed && Left(p.Value, now) > ClockSkew).Select(p => new ChargeEvents.Retried(p.Key))];
+    public IReadOnlyList<ChargeEvents.Retried> GetRetries(DateTimeOffset now) =>
+        [.. Payments.Where(p => p.Value.Settlement == SettlementStatus.Failed && GetRemainingValidity(p.Value, now) > ClockSkew).Select(p => new ChargeEvents.Retried(p.Key))];
 
     /// <summary>
     /// Returns the payments to settle now. All served payments are due if their total reaches the threshold. Otherwise, only payments that are old enough or
     /// about to expire are due.
     /// </summary>
-    public IReadOnlyList<ChargePayment> Due(PayOptions options, DateTimeOffset now)
+    public IReadOnlyList<ChargePayment> GetDue(PayOptions options, DateTimeOffset now)
     {
-        var served = Served(now).ToList();
+        var served = GetSettleable(now).ToList();
         return served.Aggregate(0UL, (sum, p) => sum + p.Micro) >= options.SettleAtMicro ? served : served.FindAll(p => IsDue(p, options, now));
     }
 
     /// <summary>
-    /// Returns the subset of <see cref="Due"/> that the specified events made due. Payments that became due only through elapsed time may be omitted. This
+    /// Returns the subset of <see cref="GetDue"/> that the specified events made due. Payments that became due only through elapsed time may be omitted. This
     /// avoids scanning all payments after a sale below the threshold.
     /// </summary>
-    public IReadOnlyList<ChargePayment> DueAfter(IReadOnlyList<object> events, PayOptions options, DateTimeOffset now) =>
+    public IReadOnlyList<ChargePayment> GetDueAfter(IReadOnlyList<object> events, PayOptions options, DateTimeOffset now) =>
         UnsettledMicro >= options.SettleAtMicro || events.Any(e => e is not (ChargeEvents.Accepted or ChargeEvents.Served))
-            ? Due(options, now)
+            ? GetDue(options, now)
             :
             [
                 .. events
@@ -291,105 +291,105 @@ internal sealed record ChargeState(PayerKey PayerKey)
             ];
 
     /// <summary>Returns the payments that can be settled: those that were served and whose authorization is already valid.</summary>
-    public IEnumerable<ChargePayment> Served(DateTimeOffset now) => Open.Select(id => Payments[id]).Where(p => CanSettle(p, now));
+    public IEnumerable<ChargePayment> GetSettleable(DateTimeOffset now) => Open.Select(id => Payments[id]).Where(p => CanSettle(p, now));
 
     /// <summary>Returns refund events for due payments that were never served because this peer stopped, and that the payer has not retried.</summary>
-    public IReadOnlyList<ChargeEvents.GivenBack> Abandoned(PayOptions options, DateTimeOffset now) =>
+    public IReadOnlyList<ChargeEvents.Refunded> GetAbandonedRefunds(PayOptions options, DateTimeOffset now) =>
         [
             .. Open.Where(id => Payments[id] is { IsServed: false } payment && !InService.Contains(id) && IsDue(payment, options, now))
-                .Select(id => new ChargeEvents.GivenBack(id, "This peer ended before it had served it.", now)),
+                .Select(id => new ChargeEvents.Refunded(id, "This peer ended before it had served it.", now)),
         ];
 
-    public ChargeState Apply(object happened)
+    public ChargeState Apply(object evt)
     {
-        switch (happened)
+        switch (evt)
         {
             case ChargeEvents.Accepted e:
                 var id = e.Authorization.PaymentId;
-                var state = Forget(e.At);
+                var state = Prune(e.At);
                 return (
                     state with
                     {
                         Payments = state.Payments.Add(id, new ChargePayment(e.Authorization, e.Fingerprint, e.IdempotencyKey, e.At)),
                         Keys = e.IdempotencyKey is null ? Keys : Keys.With(e.IdempotencyKey, id),
                     }
-                ).Opened(e.Authorization);
+                ).AddUnsettled(e.Authorization);
             case ChargeEvents.Served e:
                 return With(e.PaymentId, p => p with { IsServed = true, Status = e.Status, BodyHash = e.BodyHash }) with
                 {
                     InService = InService.Remove(e.PaymentId),
                     ServedMicro = ServedMicro + Payments[e.PaymentId].Micro,
                 };
-            case ChargeEvents.GivenBack e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.GivenBack, IsServed = false })
-                    .Closed(Payments[e.PaymentId].Authorization) with
+            case ChargeEvents.Refunded e:
+                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Refunded, IsServed = false })
+                    .RemoveUnsettled(Payments[e.PaymentId].Authorization) with
                 {
                     InService = InService.Remove(e.PaymentId),
                     ServedMicro = ServedMicro - (Payments[e.PaymentId].IsServed ? Payments[e.PaymentId].Micro : 0),
-                    GivenBackMicro = GivenBackMicro + Payments[e.PaymentId].Micro,
-                    Uncovered = Covers(Payments[e.PaymentId].Micro)
-                        ? Uncovered
-                        : Uncovered.Add(e.At.ToUnixTimeMilliseconds()).RemoveRange(0, Math.Max(0, Uncovered.Count + 1 - ChannelLimits.RefundsPerWindow)),
+                    RefundedMicro = RefundedMicro + Payments[e.PaymentId].Micro,
+                    UncoveredRefundTimes = IsRefundCovered(Payments[e.PaymentId].Micro)
+                        ? UncoveredRefundTimes
+                        : UncoveredRefundTimes.Add(e.At.ToUnixTimeMilliseconds()).RemoveRange(0, Math.Max(0, UncoveredRefundTimes.Count + 1 - ChannelLimits.RefundsPerWindow)),
                 };
             case ChargeEvents.Settled e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Settled }).Closed(Payments[e.PaymentId].Authorization) with
+                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Settled }).RemoveUnsettled(Payments[e.PaymentId].Authorization) with
                 {
                     SettledMicro = SettledMicro + Payments[e.PaymentId].Micro,
-                    Shown = Shown.Remove(e.PaymentId),
+                    Submitted = Submitted.Remove(e.PaymentId),
                 };
             case ChargeEvents.Failed e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Failed }).Closed(Payments[e.PaymentId].Authorization) with
+                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Failed }).RemoveUnsettled(Payments[e.PaymentId].Authorization) with
                 {
                     OwedMicro = OwedMicro + Payments[e.PaymentId].Micro,
                 };
             case ChargeEvents.Retried e:
                 return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Open, Attempt = p.Attempt + 1 })
-                    .Opened(Payments[e.PaymentId].Authorization) with
+                    .AddUnsettled(Payments[e.PaymentId].Authorization) with
                 {
                     OwedMicro = OwedMicro - Payments[e.PaymentId].Micro,
                 };
             default:
-                throw new ArgumentException($"Unexpected event {happened.GetType().Name} for charges.", nameof(happened));
+                throw new ArgumentException($"Unexpected event {evt.GetType().Name} for charges.", nameof(evt));
         }
     }
 
-    public ChargeView View() => new(PayerKey, Payments.Count, Micro(UnsettledMicro), Micro(SettledMicro), Micro(OwedMicro));
+    public ChargeView ToView() => new(PayerKey, Payments.Count, ToAmount(UnsettledMicro), ToAmount(SettledMicro), ToAmount(OwedMicro));
 
     /// <summary>Periodically removes settled and refunded payments whose authorizations have expired.</summary>
-    private ChargeState Forget(DateTimeOffset now)
+    private ChargeState Prune(DateTimeOffset now)
     {
-        if (Payments.Count % ForgetEvery != 0 && Payments.Count < MaxPayments)
+        if (Payments.Count % PruneEvery != 0 && Payments.Count < MaxPayments)
         {
             return this;
         }
 
-        var over = Payments.Where(p => IsOver(p.Value, now)).Select(p => p.Key).ToList();
-        return over.Count == 0 ? this : this with { Payments = Payments.RemoveRange(over), InService = InService.Except(over) };
+        var expired = Payments.Where(p => CanPrune(p.Value, now)).Select(p => p.Key).ToList();
+        return expired.Count == 0 ? this : this with { Payments = Payments.RemoveRange(expired), InService = InService.Except(expired) };
     }
 
-    private static bool IsOver(ChargePayment payment, DateTimeOffset now) =>
-        payment.Settlement is SettlementStatus.Settled or SettlementStatus.GivenBack && Left(payment, now) < -ClockSkew;
+    private static bool CanPrune(ChargePayment payment, DateTimeOffset now) =>
+        payment.Settlement is SettlementStatus.Settled or SettlementStatus.Refunded && GetRemainingValidity(payment, now) < -ClockSkew;
 
-    private ChargeState Opened(ChargeAuthorization authorization)
+    private ChargeState AddUnsettled(ChargeAuthorization authorization)
     {
-        var (on, micro) = ((authorization.ChainId, authorization.Token), authorization.Value.MicroUnits);
+        var (tokenKey, micro) = ((authorization.ChainId, authorization.Token), authorization.Value.MicroUnits);
         return this with
         {
             Open = Open.Add(authorization.PaymentId),
             UnsettledMicro = UnsettledMicro + micro,
-            UnsettledOn = UnsettledOn.SetItem(on, UnsettledOn.GetValueOrDefault(on) + micro),
+            UnsettledByToken = UnsettledByToken.SetItem(tokenKey, UnsettledByToken.GetValueOrDefault(tokenKey) + micro),
         };
     }
 
-    private ChargeState Closed(ChargeAuthorization authorization)
+    private ChargeState RemoveUnsettled(ChargeAuthorization authorization)
     {
-        var (on, micro) = ((authorization.ChainId, authorization.Token), authorization.Value.MicroUnits);
-        var left = UnsettledOn[on] - micro;
+        var (tokenKey, micro) = ((authorization.ChainId, authorization.Token), authorization.Value.MicroUnits);
+        var remaining = UnsettledByToken[tokenKey] - micro;
         return this with
         {
             Open = Open.Remove(authorization.PaymentId),
             UnsettledMicro = UnsettledMicro - micro,
-            UnsettledOn = left == 0 ? UnsettledOn.Remove(on) : UnsettledOn.SetItem(on, left),
+            UnsettledByToken = remaining == 0 ? UnsettledByToken.Remove(tokenKey) : UnsettledByToken.SetItem(tokenKey, remaining),
         };
     }
 
@@ -403,13 +403,13 @@ internal sealed record ChargeState(PayerKey PayerKey)
         payment is { Settlement: SettlementStatus.Open, IsServed: true } && payment.Authorization.ValidAfter < (ulong)(now - ClockSkew).ToUnixTimeSeconds();
 
     private static bool IsDue(ChargePayment payment, PayOptions options, DateTimeOffset now) =>
-        now - payment.AcceptedAt >= options.SettleAfter || Left(payment, now) <= options.MinValidity + ClockSkew;
+        now - payment.AcceptedAt >= options.SettleAfter || GetRemainingValidity(payment, now) <= options.MinValidity + ClockSkew;
 
     // Clamp the result, because an authorization can be valid indefinitely.
-    private static TimeSpan Left(ChargePayment payment, DateTimeOffset now) =>
+    private static TimeSpan GetRemainingValidity(ChargePayment payment, DateTimeOffset now) =>
         TimeSpan.FromSeconds(Math.Min((long)payment.Authorization.ValidBefore - now.ToUnixTimeSeconds(), int.MaxValue));
 
-    private Amount Micro(ulong micro) => new(micro, Currency);
+    private Amount ToAmount(ulong micro) => new(micro, Currency);
 
     private static ChargeDecision Refuse(string code, string message) => new(null, new Refusal(code, message));
 }

@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 internal sealed record ChargeRoute(string Path, Amount Price, string Description, string? Digest);
 
 /// <summary>The protocol that carries an HTTP payment.</summary>
-internal enum PaymentWire
+internal enum PaymentProtocol
 {
     /// <summary>MPP, using the <c>Authorization: Payment</c> header.</summary>
     Mpp,
@@ -32,13 +32,13 @@ internal enum PaymentWire
 
 /// <summary>A verified credential that a payer signed for a route and its price.</summary>
 /// <param name="Authorization">The signed authorization.</param>
-/// <param name="Wire">The protocol that carried the credential.</param>
-internal sealed record VerifiedCharge(ChargeAuthorization Authorization, PaymentWire Wire)
+/// <param name="Protocol">The protocol that carried the credential.</param>
+internal sealed record VerifiedCharge(ChargeAuthorization Authorization, PaymentProtocol Protocol)
 {
     /// <summary>
     /// The problem to report if the credential is too close to expiry and was not accepted earlier, or null if the credential is still fresh.
     /// </summary>
-    public PaymentProblem? TooLate { get; init; }
+    public PaymentProblem? ExpiryProblem { get; init; }
 }
 
 /// <summary>The contents of a 402 response: the MPP <c>WWW-Authenticate</c> values, and the x402 requirements for a header or the body.</summary>
@@ -69,20 +69,20 @@ internal sealed class ChargeVerifier(
     public string Realm => _url.Authority;
 
     /// <summary>Returns whether any configured chain has a token in the specified currency.</summary>
-    public bool Takes(Currency currency) => ChainsFor(currency).Any();
+    public bool Accepts(Currency currency) => GetChains(currency).Any();
 
     /// <summary>Creates a new, unique challenge for a route on each supported chain.</summary>
-    public ChargeChallenge Ask(ChargeRoute route, string error)
+    public ChargeChallenge CreateChallenge(ChargeRoute route, string error)
     {
-        var expires = MppReceipt.Rfc3339(time.GetUtcNow() + options.ChallengeLifetime);
+        var expires = MppReceipt.FormatRfc3339(time.GetUtcNow() + options.ChallengeLifetime);
         var opaque = CanonicalJson.ToBase64Url(new JsonObject { ["nonce"] = Base64Url.EncodeToString(random(NonceSize)), ["resource"] = route.Path });
         var units = route.Price.MicroUnits;
         return new ChargeChallenge(
             [
-                .. ChainsFor(route.Price.Currency)
+                .. GetChains(route.Price.Currency)
                     .Select(chain =>
                         key.Issue(
-                                new MppChallenge("", Realm, EvmCharge.Method, EvmCharge.Intent, RequestOf(chain, units))
+                                new MppChallenge("", Realm, EvmCharge.Method, EvmCharge.Intent, EncodeRequest(chain, units))
                                 {
                                     Description = route.Description,
                                     Digest = route.Digest,
@@ -93,7 +93,7 @@ internal sealed class ChargeVerifier(
                             .ToHeader()
                     ),
             ],
-            new X402PaymentRequired(UrlOf(route), route.Description, error, [.. ChainsFor(route.Price.Currency).Select(chain => RequirementsOf(chain, units))])
+            new X402PaymentRequired(GetUrl(route), route.Description, error, [.. GetChains(route.Price.Currency).Select(chain => CreateRequirements(chain, units))])
         );
     }
 
@@ -102,7 +102,7 @@ internal sealed class ChargeVerifier(
     {
         if (MppCredential.Read(header) is not { } credential)
         {
-            return Not(
+            return Reject(
                 PaymentProblem.Malformed(
                     "Invalid credential: expected base64url-encoded {challenge, payload}. Echo the challenge's parameters unchanged, as strings."
                 )
@@ -112,39 +112,39 @@ internal sealed class ChargeVerifier(
         var challenge = credential.Challenge;
         if (challenge.Method != EvmCharge.Method || challenge.Intent != EvmCharge.Intent)
         {
-            return Not(PaymentProblem.Unsupported("This resource requires payment with evm/charge."));
+            return Reject(PaymentProblem.Unsupported("This resource requires payment with evm/charge."));
         }
 
-        if (!key.IsOwn(challenge))
+        if (!key.Verify(challenge))
         {
-            return Not(PaymentProblem.InvalidChallenge("The challenge was not issued by this peer. Use the challenge in this response, unchanged."));
+            return Reject(PaymentProblem.InvalidChallenge("The challenge was not issued by this peer. Use the challenge in this response, unchanged."));
         }
 
         // A valid ID proves that the parameters below are unchanged since the challenge was issued.
         if (
-            JsonObjectMembers.Of(CanonicalJson.FromBase64Url(challenge.Opaque ?? "") ?? [], "resource") != route.Path
+            JsonObjectMembers.GetString(CanonicalJson.FromBase64Url(challenge.Opaque ?? "") ?? [], "resource") != route.Path
             || challenge.Digest != route.Digest
             || challenge.Realm != Realm
         )
         {
-            return Not(PaymentProblem.InvalidChallenge("The challenge was issued for a different request. Use the challenge in this response."));
+            return Reject(PaymentProblem.InvalidChallenge("The challenge was issued for a different request. Use the challenge in this response."));
         }
 
         var request = CanonicalJson.FromBase64Url(challenge.Request);
         if (
             request?["methodDetails"] is not JsonObject details
-            || JsonObjectMembers.NumberOf(details, "chainId") is not { } chainId
-            || !_chains.TryGetValue(chainId, out var on)
-            || on.Chain.Token.Currency != route.Price.Currency.Code
-            || challenge.Request != RequestOf(on.Chain, route.Price.MicroUnits)
+            || JsonObjectMembers.GetUInt64(details, "chainId") is not { } chainId
+            || !_chains.TryGetValue(chainId, out var target)
+            || target.Chain.Token.Currency != route.Price.Currency.Code
+            || challenge.Request != EncodeRequest(target.Chain, route.Price.MicroUnits)
         )
         {
-            return Not(PaymentProblem.InvalidChallenge("The price or payment method has changed since the challenge was issued. Use the challenge in this response."));
+            return Reject(PaymentProblem.InvalidChallenge("The price or payment method has changed since the challenge was issued. Use the challenge in this response."));
         }
 
         if (EvmCharge.ReadPayload(credential.Payload) is not { } transfer)
         {
-            return Not(
+            return Reject(
                 PaymentProblem.Malformed(
                     "Invalid authorization payload: expected type, from, to, value, validAfter, validBefore, nonce and a 65-byte signature, with "
                         + "integers as decimal strings."
@@ -152,24 +152,24 @@ internal sealed class ChargeVerifier(
             );
         }
 
-        if (credential.Source is { } source && !source.Equals(EvmText.Source(chainId, transfer.Authorization.From.Span), StringComparison.OrdinalIgnoreCase))
+        if (credential.Source is { } source && !source.Equals(EvmText.FormatSource(chainId, transfer.Authorization.From.Span), StringComparison.OrdinalIgnoreCase))
         {
-            return Not(PaymentProblem.NotVerified("The credential's source does not match the signing address."));
+            return Reject(PaymentProblem.NotVerified("The credential's source does not match the signing address."));
         }
 
-        if (!EvmCharge.Answers(transfer.Authorization.Nonce.Span, challenge))
+        if (!EvmCharge.IsNonceForChallenge(transfer.Authorization.Nonce.Span, challenge))
         {
-            return Not(PaymentProblem.NotVerified("The nonce is not the keccak256 hash of the challenge's id and realm."));
+            return Reject(PaymentProblem.NotVerified("The nonce is not the keccak256 hash of the challenge's id and realm."));
         }
 
-        var (charge, problem) = Verify(transfer, on, route, PaymentWire.Mpp);
+        var (charge, problem) = Verify(transfer, target, route, PaymentProtocol.Mpp);
         return
             charge is not null
             && !(
                 DateTimeOffset.TryParse(challenge.Expires, CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind, out var expires)
                 && time.GetUtcNow() <= expires + ChargeState.ClockSkew
             )
-            ? (charge with { TooLate = PaymentProblem.Expired("The challenge has expired. Use the challenge in this response.") }, null)
+            ? (charge with { ExpiryProblem = PaymentProblem.Expired("The challenge has expired. Use the challenge in this response.") }, null)
             : (charge, problem);
     }
 
@@ -178,7 +178,7 @@ internal sealed class ChargeVerifier(
     {
         if (X402Payment.Read(header) is not { } payment)
         {
-            return Not(
+            return Reject(
                 PaymentProblem.Malformed(
                     "Invalid payment: expected base64-encoded {x402Version: 2, resource, accepted, payload}. "
                         + "The authorization must have integers as decimal strings and a 65-byte signature."
@@ -187,17 +187,17 @@ internal sealed class ChargeVerifier(
         }
 
         // A payment without a resource is bound to the first request that it is sent with.
-        if (payment.Url is { } url && url != UrlOf(route))
+        if (payment.Url is { } url && url != GetUrl(route))
         {
-            return Not(PaymentProblem.InvalidChallenge("The payment is for a different resource. Pay for the resource in this response."));
+            return Reject(PaymentProblem.InvalidChallenge("The payment is for a different resource. Pay for the resource in this response."));
         }
 
         return
-            !_chains.TryGetValue(payment.Accepted.ChainId, out var on)
-            || on.Chain.Token.Currency != route.Price.Currency.Code
-            || !payment.Accepted.Equals(RequirementsOf(on.Chain, route.Price.MicroUnits))
-            ? Not(PaymentProblem.InvalidChallenge("The 'accepted' requirements do not match any offered payment option. Choose an option from this response."))
-            : Verify(payment.Transfer, on, route, PaymentWire.X402);
+            !_chains.TryGetValue(payment.Accepted.ChainId, out var target)
+            || target.Chain.Token.Currency != route.Price.Currency.Code
+            || !payment.Accepted.Equals(CreateRequirements(target.Chain, route.Price.MicroUnits))
+            ? Reject(PaymentProblem.InvalidChallenge("The 'accepted' requirements do not match any offered payment option. Choose an option from this response."))
+            : Verify(payment.Transfer, target, route, PaymentProtocol.X402);
     }
 
     /// <summary>Verifies an x402 version 1 payment (<c>X-PAYMENT</c>) for a route.</summary>
@@ -205,7 +205,7 @@ internal sealed class ChargeVerifier(
     {
         if (X402Version1.Read(header) is not var (network, transfer))
         {
-            return Not(
+            return Reject(
                 PaymentProblem.Malformed(
                     "Invalid payment: expected base64-encoded {x402Version: 1, scheme: \"exact\", network, payload}. "
                         + "The authorization must have integers as decimal strings and a 65-byte signature."
@@ -213,10 +213,10 @@ internal sealed class ChargeVerifier(
             );
         }
 
-        var on = _chains.Values.FirstOrDefault(c => X402Version1.NetworkOf(c.Chain.ChainId) == network && c.Chain.Token.Currency == route.Price.Currency.Code);
-        return on.Chain is null
-            ? Not(PaymentProblem.InvalidChallenge("The network is not one of the offered payment options. Choose an option from this response."))
-            : Verify(transfer, on, route, PaymentWire.X402Version1);
+        var target = _chains.Values.FirstOrDefault(c => X402Version1.GetNetworkName(c.Chain.ChainId) == network && c.Chain.Token.Currency == route.Price.Currency.Code);
+        return target.Chain is null
+            ? Reject(PaymentProblem.InvalidChallenge("The network is not one of the offered payment options. Choose an option from this response."))
+            : Verify(transfer, target, route, PaymentProtocol.X402Version1);
     }
 
     /// <summary>
@@ -225,30 +225,30 @@ internal sealed class ChargeVerifier(
     /// </summary>
     private (VerifiedCharge? Charge, PaymentProblem? Problem) Verify(
         SignedTransfer transfer,
-        (ChainOptions Chain, TokenDomain Domain) on,
+        (ChainOptions Chain, TokenDomain Domain) target,
         ChargeRoute route,
-        PaymentWire wire
+        PaymentProtocol protocol
     )
     {
-        var (authorization, chain, now) = (transfer.Authorization, on.Chain, time.GetUtcNow());
-        var (latest, least) = (
-            (ulong)(now + ChargeState.MaxAhead).ToUnixTimeSeconds(),
+        var (authorization, chain, now) = (transfer.Authorization, target.Chain, time.GetUtcNow());
+        var (maxValidAfter, minValidBefore) = (
+            (ulong)(now + ChargeState.MaxStartDelay).ToUnixTimeSeconds(),
             Math.Max((ulong)now.ToUnixTimeSeconds(), authorization.ValidAfter) + (ulong)options.MinValidity.TotalSeconds
         );
         return authorization switch
         {
-            _ when !authorization.To.Span.SequenceEqual(payTo.Span) => Not(
+            _ when !authorization.To.Span.SequenceEqual(payTo.Span) => Reject(
                 PaymentProblem.NotVerified("The authorization's recipient does not match the requested address.")
             ),
-            _ when authorization.Value != route.Price.MicroUnits => Not(
+            _ when authorization.Value != route.Price.MicroUnits => Reject(
                 PaymentProblem.Insufficient(
                     $"The authorization is for {authorization.Value} token units, but the price is exactly {route.Price.MicroUnits}."
                 )
             ),
-            _ when authorization.ValidAfter > latest => Not(
-                PaymentProblem.NotVerified($"The authorization becomes valid more than {ChargeState.MaxAhead.TotalMinutes:0} minutes from now. Check the client's clock.")
+            _ when authorization.ValidAfter > maxValidAfter => Reject(
+                PaymentProblem.NotVerified($"The authorization becomes valid more than {ChargeState.MaxStartDelay.TotalMinutes:0} minutes from now. Check the client's clock.")
             ),
-            _ when !authorization.IsSigned(on.Domain, transfer.Signature.Span) => Not(
+            _ when !authorization.IsSigned(target.Domain, transfer.Signature.Span) => Reject(
                 PaymentProblem.NotVerified(
                     $"Invalid signature: the payer must sign this authorization in the token's EIP-712 domain ({chain.Token.Name}, version "
                         + $"{chain.Token.Version}, chain {chain.ChainId}). The signature must be 65 bytes with a low s value, and v must be 27 or 28."
@@ -267,11 +267,11 @@ internal sealed class ChargeVerifier(
                         Hex.Encode(authorization.Nonce.Span),
                         Hex.Encode(transfer.Signature.Span)
                     ),
-                    wire
+                    protocol
                 )
                 {
-                    TooLate =
-                        authorization.ValidBefore >= least
+                    ExpiryProblem =
+                        authorization.ValidBefore >= minValidBefore
                             ? null
                             : PaymentProblem.Expired(
                                 $"The authorization must remain valid for at least {options.MinValidity.TotalSeconds:0} seconds so that it can be "
@@ -283,15 +283,15 @@ internal sealed class ChargeVerifier(
         };
     }
 
-    private IEnumerable<ChainOptions> ChainsFor(Currency currency) => chains.Where(chain => chain.Token.Currency == currency.Code);
+    private IEnumerable<ChainOptions> GetChains(Currency currency) => chains.Where(chain => chain.Token.Currency == currency.Code);
 
-    private string UrlOf(ChargeRoute route) => new Uri(_url, route.Path).AbsoluteUri;
+    private string GetUrl(ChargeRoute route) => new Uri(_url, route.Path).AbsoluteUri;
 
-    private string RequestOf(ChainOptions chain, ulong units) =>
-        CanonicalJson.ToBase64Url(EvmCharge.Request(chain.ChainId, chain.Token.Address.Span, payTo.Span, units));
+    private string EncodeRequest(ChainOptions chain, ulong units) =>
+        CanonicalJson.ToBase64Url(EvmCharge.CreateRequest(chain.ChainId, chain.Token.Address.Span, payTo.Span, units));
 
-    private X402Requirements RequirementsOf(ChainOptions chain, ulong units) =>
+    private X402Requirements CreateRequirements(ChainOptions chain, ulong units) =>
         new(chain.ChainId, units, chain.Token.Address, payTo, (ulong)options.ChallengeLifetime.TotalSeconds, chain.Token.Name, chain.Token.Version);
 
-    private static (VerifiedCharge?, PaymentProblem?) Not(PaymentProblem problem) => (null, problem);
+    private static (VerifiedCharge?, PaymentProblem?) Reject(PaymentProblem problem) => (null, problem);
 }

@@ -54,17 +54,17 @@ internal sealed class ChargedPayersActor : JournaledActor
 
     protected override object WriteFailedReply => JournalRefusals.Payments;
 
-    private void PersistAndReply(PayerKey payerKey, object? happening)
+    private void PersistAndReply(PayerKey payerKey, object? evt)
     {
-        if (happening is null)
+        if (evt is null)
         {
             Sender.Tell(new ChargedPayerListed(payerKey));
             return;
         }
 
-        Persist(happening, happened =>
+        Persist(evt, persisted =>
         {
-            _ = happened is ChargedPayerEvents.Listed ? _payers.Add(payerKey) : _payers.Remove(payerKey);
+            _ = persisted is ChargedPayerEvents.Listed ? _payers.Add(payerKey) : _payers.Remove(payerKey);
             Sender.Tell(new ChargedPayerListed(payerKey));
         });
     }

@@ -12,15 +12,15 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
 /// <summary>The polling interval and timeouts for paid fetches.</summary>
-internal sealed record FetchTimes
+internal sealed record FetchTimeouts
 {
     /// <summary>The interval between on-chain checks of unresolved authorizations.</summary>
-    public TimeSpan SweepEvery { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan SweepInterval { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// The time to wait after an authorization expires before treating it as unused. The delay allows for clock skew and chain reorganizations.
     /// </summary>
-    public TimeSpan AfterEnd { get; init; } = TimeSpan.FromMinutes(2);
+    public TimeSpan ExpiryGracePeriod { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>The timeout for all chain queries in one check.</summary>
     public TimeSpan ChainTimeout { get; init; } = TimeSpan.FromSeconds(20);
@@ -35,33 +35,33 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
     /// <summary>The entity ID of the single fetch actor.</summary>
     public const string EntityId = "fetches";
 
-    private const int MaxRunning = 256;
-    private const int MaxWaiting = 16;
+    private const int MaxConcurrentFetches = 256;
+    private const int MaxCallersPerFetch = 16;
     private const int SnapshotEvery = 1000;
     private readonly FetchServices _services;
     private readonly IChains? _chains;
-    private readonly FetchTimes _times;
-    private readonly Dictionary<string, Running> _running = new(StringComparer.Ordinal);
-    private readonly List<IActorRef> _lookers = [];
+    private readonly FetchTimeouts _times;
+    private readonly Dictionary<string, RunningFetch> _running = new(StringComparer.Ordinal);
+    private readonly List<IActorRef> _checkWaiters = [];
     private readonly UnpaidFetches _unpaid = new();
     private FetchState _state = new();
 
-    public FetchActor(FetchServices services, IChains? chains, FetchTimes times)
+    public FetchActor(FetchServices services, IChains? chains, FetchTimeouts times)
         : base("fetches", Journals.Payments)
     {
         (_services, _chains, _times) = (services, chains, times);
 
         Recover<SnapshotOffer>(offer => _state = ((FetchSnapshot)offer.Snapshot).ToState());
-        Recover<IFetchEvent>(happened => _state = _state.Apply(happened));
-        Recover<RecoveryCompleted>(_ => Timers.StartPeriodicTimer(nameof(CheckAuthorizations), new CheckAuthorizations(), _times.SweepEvery));
+        Recover<IFetchEvent>(evt => _state = _state.Apply(evt));
+        Recover<RecoveryCompleted>(_ => Timers.StartPeriodicTimer(nameof(CheckAuthorizations), new CheckAuthorizations(), _times.SweepInterval));
 
         Command<FetchCommands.Fetch>(Fetch);
         Command<FetchCommands.Resolve>(Resolve);
         Command<FetchCommands.GetUnpaid>(get => Sender.Tell(_unpaid.Find(get.SessionId, get.IdempotencyKey)));
-        Command<FetchRecord>(Record);
-        Command<Ended>(End);
-        Command<CheckAuthorizations>(_ => LookAtChains());
-        Command<AuthorizationsChecked>(LookEnded);
+        Command<PersistFetchEvent>(PersistEvent);
+        Command<FetchEnded>(OnFetchEnded);
+        Command<CheckAuthorizations>(_ => CheckOpenAuthorizations());
+        Command<AuthorizationsChecked>(OnAuthorizationsChecked);
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -71,7 +71,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
 
     protected override void PostStop()
     {
-        foreach (var replyTo in _running.Values.SelectMany(running => running.Askers))
+        foreach (var replyTo in _running.Values.SelectMany(running => running.Callers))
         {
             replyTo.Tell(
                 new Refusal(
@@ -87,8 +87,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
 
     private void Fetch(FetchCommands.Fetch command)
     {
-        var (call, refusal) = FetchRules.Check(command);
-        var fingerprint = FetchCall.FingerprintOf(command);
+        var (call, refusal) = FetchValidator.Validate(command);
+        var fingerprint = FetchCall.ComputeFingerprint(command);
         if (refusal is not null)
         {
             Sender.Tell(refusal);
@@ -97,9 +97,9 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         {
             Join(running, fingerprint, command.IdempotencyKey);
         }
-        else if (_running.Count >= MaxRunning)
+        else if (_running.Count >= MaxConcurrentFetches)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many fetches are running (maximum {MaxRunning}). Try again later."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many fetches are running (maximum {MaxConcurrentFetches}). Try again later."));
         }
         else
         {
@@ -109,7 +109,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                 case FetchDecision.Refuse refuse:
                     Sender.Tell(refuse.Refusal);
                     break;
-                case FetchDecision.SendAgain { Authorization: { Amount: var signed } }
+                case FetchDecision.Resend { Authorization: { Amount: var signed } }
                     when signed.Currency != command.MaxPrice.Currency || signed > command.MaxPrice:
                     Sender.Tell(
                         new Refusal(
@@ -119,10 +119,10 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                         )
                     );
                     break;
-                case FetchDecision.SendAgain again:
-                    Run(run, fingerprint, run.RunAgainAsync(again.Authorization));
+                case FetchDecision.Resend again:
+                    Run(run, fingerprint, run.ResendAsync(again.Authorization));
                     break;
-                case FetchDecision.Ask ask:
+                case FetchDecision.SendNew ask:
                     Run(run, fingerprint, run.RunAsync(ask.Number));
                     break;
                 default:
@@ -131,30 +131,30 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         }
     }
 
-    private void Join(Running running, string fingerprint, string key)
+    private void Join(RunningFetch running, string fingerprint, string key)
     {
         if (running.Fingerprint != fingerprint)
         {
             Sender.Tell(new Refusal(ErrorCodes.Conflict, $"Idempotency key '{key}' is in use by a different request. Use a new key."));
         }
-        else if (running.Askers.Count >= MaxWaiting)
+        else if (running.Callers.Count >= MaxCallersPerFetch)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many callers are waiting for this fetch (maximum {MaxWaiting})."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many callers are waiting for this fetch (maximum {MaxCallersPerFetch})."));
         }
         else
         {
-            running.Askers.Add(Sender);
+            running.Callers.Add(Sender);
         }
     }
 
     private void Run(FetchCall call, string fingerprint, Task<object> run)
     {
         var key = call.Command.IdempotencyKey;
-        _running.Add(key, new Running(call, fingerprint, [Sender]));
+        _running.Add(key, new RunningFetch(call, fingerprint, [Sender]));
         run.PipeTo(
             Self,
-            success: reply => new Ended(key, reply, null),
-            failure: e => new Ended(
+            success: reply => new FetchEnded(key, reply, null),
+            failure: e => new FetchEnded(
                 key,
                 new Refusal(ErrorCodes.Internal, "The fetch failed because of an internal error. See the log for details. Retry with the same idempotency key."),
                 e
@@ -162,17 +162,17 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         );
     }
 
-    private void End(Ended ended)
+    private void OnFetchEnded(FetchEnded ended)
     {
-        if (ended.Defect is not null)
+        if (ended.Exception is not null)
         {
-            Log.Error(ended.Defect, "Fetch failed with an unexpected exception");
+            Log.Error(ended.Exception, "Fetch failed with an unexpected exception");
         }
 
         if (_running.Remove(ended.Key, out var running))
         {
-            _unpaid.Note(running.Call.Command, running.Call.IsAskedToPay, ended.Reply);
-            running.Askers.ForEach(replyTo => replyTo.Tell(ended.Reply));
+            _unpaid.Record(running.Call.Command, running.Call.IsPaymentRequested, ended.Reply);
+            running.Callers.ForEach(replyTo => replyTo.Tell(ended.Reply));
         }
     }
 
@@ -199,31 +199,31 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         );
     }
 
-    private void Record(FetchRecord record)
+    private void PersistEvent(PersistFetchEvent record)
     {
-        var happened = record.Event;
-        if (!_state.Accepts(happened))
+        var evt = record.Event;
+        if (!_state.Accepts(evt))
         {
             Sender.Tell(
-                happened is FetchEvents.Authorized || _state.Find(happened.Key, happened.Number) is not { } known
+                evt is FetchEvents.Authorized || _state.Find(evt.Key, evt.Number) is not { } known
                     ? new Refusal(ErrorCodes.Conflict, "The server reused a challenge that already has a payment, so no new payment was sent. Try again.")
                     : known
             );
             return;
         }
 
-        Persist(happened, written =>
+        Persist(evt, written =>
         {
             _state = _state.Apply(written);
             Sender.Tell(_state.Find(written.Key, written.Number)!);
-            SaveSnapshotEvery(SnapshotEvery, () => FetchSnapshot.Of(_state));
+            SaveSnapshotEvery(SnapshotEvery, () => FetchSnapshot.FromState(_state));
         });
     }
 
-    private void LookAtChains()
+    private void CheckOpenAuthorizations()
     {
-        _lookers.Add(Sender);
-        if (_lookers.Count > 1)
+        _checkWaiters.Add(Sender);
+        if (_checkWaiters.Count > 1)
         {
             return;
         }
@@ -231,67 +231,67 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         var open = _state.Open.Where(a => !_running.ContainsKey(a.Signed.Key)).ToList();
         if (open.Count == 0)
         {
-            LookEnded(new AuthorizationsChecked(null));
+            OnAuthorizationsChecked(new AuthorizationsChecked(null));
             return;
         }
 
         // Check each chain separately, so that an unreachable chain does not block the others.
-        Task.WhenAll(open.GroupBy(a => a.Signed.ChainId).Select(group => LookAsync(Self, group, _services.Time.GetUtcNow())))
+        Task.WhenAll(open.GroupBy(a => a.Signed.ChainId).Select(group => ResolveAuthorizationsAsync(Self, group, _services.Time.GetUtcNow())))
             .PipeTo(Self, success: () => new AuthorizationsChecked(null), failure: e => new AuthorizationsChecked(e));
     }
 
-    private void LookEnded(AuthorizationsChecked looked)
+    private void OnAuthorizationsChecked(AuthorizationsChecked result)
     {
-        _lookers.ForEach(looker => looker.Tell(looked));
-        _lookers.Clear();
-        if (looked.Failure is not null)
+        _checkWaiters.ForEach(waiter => waiter.Tell(result));
+        _checkWaiters.Clear();
+        if (result.Failure is not null)
         {
-            Log.Warning("Failed to check some of the {0} unresolved payments: {1}", _state.OpenCount, looked.Failure.Message);
+            Log.Warning("Failed to check some of the {0} unresolved payments: {1}", _state.OpenCount, result.Failure.Message);
         }
     }
 
-    private async Task LookAsync(IActorRef self, IEnumerable<Authorization> open, DateTimeOffset now)
+    private async Task ResolveAuthorizationsAsync(IActorRef self, IEnumerable<Authorization> open, DateTimeOffset now)
     {
         using var deadline = new CancellationTokenSource(_times.ChainTimeout);
-        HttpRequestException? unanswered = null;
+        HttpRequestException? lastError = null;
         foreach (var authorization in open)
         {
             try
             {
                 if (
-                    await FateAsync(authorization, hasEnded: now >= authorization.End + _times.AfterEnd, deadline.Token).ConfigureAwait(false) is { } happened
-                    && await self.Ask<object>(new FetchRecord(happened), deadline.Token).ConfigureAwait(false) is Authorization { IsOpen: false } known
+                    await GetOutcomeAsync(authorization, hasExpired: now >= authorization.ExpiresAt + _times.ExpiryGracePeriod, deadline.Token).ConfigureAwait(false) is { } evt
+                    && await self.Ask<object>(new PersistFetchEvent(evt), deadline.Token).ConfigureAwait(false) is Authorization { IsOpen: false } known
                 )
                 {
-                    await FetchCall.CommitOrReleaseAsync(_services, known, StepOf(known, now)).ConfigureAwait(false);
+                    await FetchCall.CommitOrReleaseAsync(_services, known, CreateTraceStep(known, now)).ConfigureAwait(false);
                 }
             }
             catch (HttpRequestException e)
             {
                 // For example, the token may belong to a different Stripe account. Continue with the remaining authorizations.
-                unanswered = e;
+                lastError = e;
             }
         }
 
-        if (unanswered is not null)
+        if (lastError is not null)
         {
-            throw unanswered;
+            throw lastError;
         }
     }
 
     /// <summary>Queries Stripe or the chain for an authorization's outcome. Returns null if the outcome is not known yet.</summary>
-    private async Task<IFetchEvent?> FateAsync(Authorization authorization, bool hasEnded, CancellationToken cancellationToken)
+    private async Task<IFetchEvent?> GetOutcomeAsync(Authorization authorization, bool hasExpired, CancellationToken cancellationToken)
     {
         var signed = authorization.Signed;
-        if (!authorization.IsReady)
+        if (!authorization.HasCredential)
         {
             // An authorization without a credential was never sent, so it cannot be used.
             return new FetchEvents.Unused(signed.Key, signed.Number);
         }
 
-        if (authorization.IsByStripe)
+        if (authorization.IsStripe)
         {
-            return _services.Stripe is { } stripe ? await stripe.FateAsync(authorization, hasEnded, cancellationToken).ConfigureAwait(false) : null;
+            return _services.Stripe is { } stripe ? await stripe.GetOutcomeAsync(authorization, hasExpired, cancellationToken).ConfigureAwait(false) : null;
         }
 
         if (_chains?.Find(signed.ChainId) is not { } chain)
@@ -302,33 +302,33 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         // A used authorization is final immediately. An unused authorization is final only after it expires.
         var isUsed = await chain.IsAuthorizationUsedAsync(signed.Payer, signed.Nonce, cancellationToken).ConfigureAwait(false);
         return isUsed ? new FetchEvents.Paid(signed.Key, signed.Number, null)
-            : hasEnded ? new FetchEvents.Unused(signed.Key, signed.Number)
+            : hasExpired ? new FetchEvents.Unused(signed.Key, signed.Number)
             : null;
     }
 
-    private static TraceStep StepOf(Authorization known, DateTimeOffset now)
+    private static TraceStep CreateTraceStep(Authorization known, DateTimeOffset now)
     {
         var (signed, isPaid) = (known.Signed, known.Outcome == FetchOutcome.Paid);
         var startedAt = DateTimeOffset.FromUnixTimeMilliseconds(signed.AtMs);
         return new TraceStep(
             0,
             "fetch",
-            FetchCall.OperationOf(new Uri(signed.Resource)),
+            FetchCall.GetOperationName(new Uri(signed.Resource)),
             startedAt,
             now - startedAt,
             isPaid ? known.Amount : Amount.Zero(known.Amount.Currency),
             false,
             isPaid
-                ? $"{ErrorCodes.ToolFailed}: The payment was confirmed by {known.Witness}, but the server's response was lost."
+                ? $"{ErrorCodes.ToolFailed}: The payment was confirmed by {known.OutcomeSource}, but the server's response was lost."
                 : $"{ErrorCodes.PaymentRequired}: The payment authorization expired unused.",
             signed.Resource,
             null
         );
     }
 
-    private sealed record Running(FetchCall Call, string Fingerprint, List<IActorRef> Askers);
+    private sealed record RunningFetch(FetchCall Call, string Fingerprint, List<IActorRef> Callers);
 
-    private sealed record Ended(string Key, object Reply, Exception? Defect);
+    private sealed record FetchEnded(string Key, object Reply, Exception? Exception);
 }
 
 /// <summary>

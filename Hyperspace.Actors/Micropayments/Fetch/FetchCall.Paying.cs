@@ -21,7 +21,7 @@ internal sealed partial class FetchCall
     private async Task<object> PayAsync(int number, PaymentOffer offer, ChainOptions? chain)
     {
         var amount = new Amount(offer.Micro, command.MaxPrice.Currency);
-        var reservationId = NewReservation();
+        var reservationId = CreateReservationId();
         if (await ReserveAsync(reservationId, amount, FetchCommands.ChannelPrefix + command.IdempotencyKey).ConfigureAwait(false) is { } refused)
         {
             return refused;
@@ -38,7 +38,7 @@ internal sealed partial class FetchCall
                 new FetchEvents.Authorized(
                     command.IdempotencyKey,
                     number,
-                    FingerprintOf(command),
+                    ComputeFingerprint(command),
                     command.SessionId,
                     reservationId,
                     call.Url.GetLeftPart(UriPartial.Path),
@@ -59,17 +59,17 @@ internal sealed partial class FetchCall
             .ConfigureAwait(false);
         if (recorded is not Authorization authorization)
         {
-            var unwritten = recorded as Refusal ?? new Refusal(ErrorCodes.Internal, "The payment could not be persisted, so it was not sent.");
+            var persistFailure = recorded as Refusal ?? new Refusal(ErrorCodes.Internal, "The payment could not be persisted, so it was not sent.");
             await services
-                .AskSessionAsync(new SessionCommands.Release(command.SessionId, reservationId, Step(Amount.Zero(amount.Currency), unwritten, null)))
+                .AskSessionAsync(new SessionCommands.Release(command.SessionId, reservationId, CreateTraceStep(Amount.Zero(amount.Currency), persistFailure, null)))
                 .ConfigureAwait(false);
-            return unwritten;
+            return persistFailure;
         }
 
         FetchFaults.Hit(FetchFaults.Journalled);
         return offer is StripeOffer byCard
             ? await MintAndSendAsync(authorization, byCard).ConfigureAwait(false)
-            : await SendPaidAsync(authorization, again: false).ConfigureAwait(false);
+            : await SendPaidAsync(authorization, isResend: false).ConfigureAwait(false);
     }
 
     private (byte[] Nonce, string Header, string Value) Sign(TokenOffer offer, ChainToken token)
@@ -91,63 +91,63 @@ internal sealed partial class FetchCall
         var recorded = token is null
             ? new Refusal(ErrorCodes.PaymentRequired, $"Could not create the Stripe token to pay {authorization.Amount} by card. {failure} Nothing was paid.")
             : await RecordAsync(new FetchEvents.Minted(signed.Key, signed.Number, offer.Credential(token))).ConfigureAwait(false);
-        if (recorded is Authorization { Outcome: FetchOutcome.Unclear, IsReady: true } ready)
+        if (recorded is Authorization { Outcome: FetchOutcome.Unknown, HasCredential: true } ready)
         {
-            return await SendPaidAsync(ready, again: false).ConfigureAwait(false);
+            return await SendPaidAsync(ready, isResend: false).ConfigureAwait(false);
         }
 
         var refusal = recorded as Refusal ?? new Refusal(ErrorCodes.PaymentPending, "The payment was canceled before it was sent. Try again.");
         if (await RecordAsync(new FetchEvents.Unused(signed.Key, signed.Number)).ConfigureAwait(false) is Authorization { IsOpen: false } unused)
         {
-            await CommitOrReleaseAsync(services, unused, Step(Amount.Zero(unused.Amount.Currency), refusal, null)).ConfigureAwait(false);
+            await CommitOrReleaseAsync(services, unused, CreateTraceStep(Amount.Zero(unused.Amount.Currency), refusal, null)).ConfigureAwait(false);
         }
 
         return refusal;
     }
 
-    private async Task<object> SendPaidAsync(Authorization authorization, bool again)
+    private async Task<object> SendPaidAsync(Authorization authorization, bool isResend)
     {
         var signed = authorization.Signed;
-        var (answer, failure) = await SendAsync(token => FetchClient.PayAsync(call, signed.Key, (signed.Header, signed.Credential), token))
+        var (response, failure) = await SendAsync(token => FetchClient.PayAsync(call, signed.Key, (signed.Header, signed.Credential), token))
             .ConfigureAwait(false);
         FetchFaults.Hit(FetchFaults.Answered);
-        var verdict = answer is null ? null : PaymentVerdict.Of(answer);
-        IFetchEvent? happened = verdict switch
+        var verdict = response is null ? null : PaymentVerdict.FromResponse(response);
+        IFetchEvent? evt = verdict switch
         {
             { IsPaid: true } => new FetchEvents.Paid(signed.Key, signed.Number, verdict.Reference),
 
             // Trust a rejection only on the first send. A resend may be rejected because the first send succeeded and its response was lost.
-            { IsRefused: true } when !again || verdict.IsGivenBack => new FetchEvents.Refused(signed.Key, signed.Number),
+            { IsRefused: true } when !isResend || verdict.IsRefunded => new FetchEvents.Refused(signed.Key, signed.Number),
             _ => null,
         };
-        var known = happened is null ? authorization : await RecordAsync(happened).ConfigureAwait(false) as Authorization ?? authorization;
+        var known = evt is null ? authorization : await RecordAsync(evt).ConfigureAwait(false) as Authorization ?? authorization;
         FetchFaults.Hit(FetchFaults.Recorded);
-        if (known is { IsOpen: true, IsByStripe: true } && answer is not null && services.Stripe is { } stripe)
+        if (known is { IsOpen: true, IsStripe: true } && response is not null && services.Stripe is { } stripe)
         {
             // Stripe reports the outcome immediately, whereas a chain is conclusive only at expiry. If this query fails, a later check retries it.
-            var (fate, _) = await SendAsync(token => stripe.FateAsync(known, hasEnded: false, token)).ConfigureAwait(false);
-            known = fate is null ? known : await RecordAsync(fate).ConfigureAwait(false) as Authorization ?? known;
+            var (outcomeEvent, _) = await SendAsync(token => stripe.GetOutcomeAsync(known, hasExpired: false, token)).ConfigureAwait(false);
+            known = outcomeEvent is null ? known : await RecordAsync(outcomeEvent).ConfigureAwait(false) as Authorization ?? known;
         }
 
         if (!known.IsOpen)
         {
             var cost = known.Outcome == FetchOutcome.Paid ? known.Amount : Amount.Zero(known.Amount.Currency);
-            await CommitOrReleaseAsync(services, known, Step(cost, null, answer)).ConfigureAwait(false);
+            await CommitOrReleaseAsync(services, known, CreateTraceStep(cost, null, response)).ConfigureAwait(false);
         }
 
-        return (known.Outcome, answer) switch
+        return (known.Outcome, response) switch
         {
-            (FetchOutcome.Paid, { IsSuccess: true } or { Status: not 402 }) when answer is not null => Response(answer, FetchPayment.Paid, known),
-            (FetchOutcome.Refused or FetchOutcome.Unused, not null) => Response(answer, FetchPayment.Refused, known),
-            (FetchOutcome.Unclear, { IsSuccess: true }) => Response(answer, FetchPayment.Pending, known),
+            (FetchOutcome.Paid, { IsSuccess: true } or { Status: not 402 }) when response is not null => CreateResponse(response, FetchPayment.Paid, known),
+            (FetchOutcome.Refused or FetchOutcome.Unused, not null) => CreateResponse(response, FetchPayment.Refused, known),
+            (FetchOutcome.Unknown, { IsSuccess: true }) => CreateResponse(response, FetchPayment.Pending, known),
             (FetchOutcome.Paid, _) => new Refusal(
                 ErrorCodes.AlreadyServed,
-                $"This call was already paid ({known.Amount}), but the server did not return the response again{Because(answer, failure)}."
+                $"This call was already paid ({known.Amount}), but the server did not return the response again{FormatCause(response, failure)}."
             ),
             _ => new Refusal(
                 ErrorCodes.PaymentPending,
-                $"A payment of {known.Amount} was sent, but its outcome is unknown{Because(answer, failure)}. The amount stays reserved until the "
-                    + $"authorization expires ({known.End:O}) and {known.Witness} confirms the outcome. "
+                $"A payment of {known.Amount} was sent, but its outcome is unknown{FormatCause(response, failure)}. The amount stays reserved until the "
+                    + $"authorization expires ({known.ExpiresAt:O}) and {known.OutcomeSource} confirms the outcome. "
                     + $"Retry with idempotency key '{signed.Key}' to resend the same payment. A different key would pay twice."
             ),
         };

@@ -19,7 +19,7 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <param name="call">The validated HTTP request.</param>
 internal sealed partial class FetchCall(FetchServices services, IActorRef journal, FetchCommands.Fetch command, HttpCall call)
 {
-    private const int TraceCharacters = 16 * 1024;
+    private const int MaxTraceLength = 16 * 1024;
 
     // Some servers issue the same challenge to two calls. A retry gets a new challenge.
     private const int MaxChallenges = 5;
@@ -31,13 +31,13 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     public FetchCommands.Fetch Command => command;
 
     /// <summary>Whether the server has requested payment.</summary>
-    public bool IsAskedToPay { get; private set; }
+    public bool IsPaymentRequested { get; private set; }
 
     /// <summary>Returns the operation name that identifies fetches from a server in guard lists and traces.</summary>
-    public static string OperationOf(Uri url) => "fetch:" + url.Authority;
+    public static string GetOperationName(Uri url) => "fetch:" + url.Authority;
 
     /// <summary>Computes a hash of the request's method, URL, headers and body.</summary>
-    public static string FingerprintOf(FetchCommands.Fetch command) =>
+    public static string ComputeFingerprint(FetchCommands.Fetch command) =>
         Convert.ToHexStringLower(
             SHA256.HashData(
                 JsonSerializer.SerializeToUtf8Bytes(
@@ -56,7 +56,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     public async Task<object> RunAsync(int number)
     {
         var free = Amount.Zero(command.MaxPrice.Currency);
-        switch (await services.AskSessionAsync(new SessionCommands.Check(command.SessionId, OperationOf(call.Url), free)).ConfigureAwait(false))
+        switch (await services.AskSessionAsync(new SessionCommands.Check(command.SessionId, GetOperationName(call.Url), free)).ConfigureAwait(false))
         {
             case Refusal refusal:
                 return refusal;
@@ -66,13 +66,13 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
 
         for (var attempt = 1; ; attempt++)
         {
-            var (answer, failure) = await SendAsync(token => services.Client.SendAsync(call, token)).ConfigureAwait(false);
-            if (answer is not { Status: 402 })
+            var (response, failure) = await SendAsync(token => services.Client.SendAsync(call, token)).ConfigureAwait(false);
+            if (response is not { Status: 402 })
             {
-                return await FreeAsync(answer, failure).ConfigureAwait(false);
+                return await CompleteWithoutPaymentAsync(response, failure).ConfigureAwait(false);
             }
 
-            IsAskedToPay = true;
+            IsPaymentRequested = true;
             if (call.Url.Scheme != Uri.UriSchemeHttps && !PublicAddresses.IsLoopback(call.Url.Host))
             {
                 return new Refusal(
@@ -81,8 +81,8 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
                 );
             }
 
-            var (offer, chain, none) = Offers.Choose(
-                answer,
+            var (offer, chain, noOffer) = OfferSelector.Choose(
+                response,
                 call.Body ?? [],
                 command.MaxPrice,
                 services.Chains,
@@ -90,9 +90,9 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
                 HasAuthorization,
                 services.Time.GetUtcNow()
             );
-            if (none is not null)
+            if (noOffer is not null)
             {
-                return none;
+                return noOffer;
             }
 
             var outcome = await PayAsync(number, offer!, chain).ConfigureAwait(false);
@@ -104,34 +104,34 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     }
 
     /// <summary>Resends an authorization that was sent before, without signing a new one.</summary>
-    public Task<object> RunAgainAsync(Authorization authorization) => SendPaidAsync(authorization, again: true);
+    public Task<object> ResendAsync(Authorization authorization) => SendPaidAsync(authorization, isResend: true);
 
     private bool HasAuthorization => call.Headers.Keys.Any(h => h.Equals("Authorization", StringComparison.OrdinalIgnoreCase));
 
-    private async Task<object> FreeAsync(HttpAnswer? answer, string? failure)
+    private async Task<object> CompleteWithoutPaymentAsync(BufferedHttpResponse? response, string? failure)
     {
         var free = Amount.Zero(command.MaxPrice.Currency);
-        var reservationId = NewReservation();
-        var unreachable = answer is null ? new Refusal(ErrorCodes.PeerUnreachable, $"{call.Url.Authority} did not respond: {failure} Nothing was paid.") : null;
+        var reservationId = CreateReservationId();
+        var unreachable = response is null ? new Refusal(ErrorCodes.PeerUnreachable, $"{call.Url.Authority} did not respond: {failure} Nothing was paid.") : null;
         if (await ReserveAsync(reservationId, free, channelKey: null).ConfigureAwait(false) is { } refused)
         {
             return unreachable ?? refused;
         }
 
-        var step = Step(free, unreachable, answer);
+        var step = CreateTraceStep(free, unreachable, response);
         await services
             .AskSessionAsync(
-                answer is null
+                response is null
                     ? new SessionCommands.Release(command.SessionId, reservationId, step)
                     : new SessionCommands.Commit(command.SessionId, reservationId, free, step)
             )
             .ConfigureAwait(false);
-        return unreachable ?? (object)Response(answer!, FetchPayment.None, null);
+        return unreachable ?? (object)CreateResponse(response!, FetchPayment.None, null);
     }
 
     private async Task<Refusal?> ReserveAsync(string reservationId, Amount amount, string? channelKey) =>
         await services
-            .AskSessionAsync(new SessionCommands.Reserve(command.SessionId, reservationId, amount, OperationOf(call.Url), channelKey, FingerprintOf(command)))
+            .AskSessionAsync(new SessionCommands.Reserve(command.SessionId, reservationId, amount, GetOperationName(call.Url), channelKey, ComputeFingerprint(command)))
             .ConfigureAwait(false) switch
         {
             Reserved => null,
@@ -139,11 +139,11 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
             var other => new Refusal(ErrorCodes.Internal, $"Unexpected reply from the session: {other.GetType().Name}."),
         };
 
-    private async Task<object> RecordAsync(IFetchEvent happened)
+    private async Task<object> RecordAsync(IFetchEvent evt)
     {
         try
         {
-            return await journal.Ask<object>(new FetchRecord(happened), JournalTimeout).ConfigureAwait(false);
+            return await journal.Ask<object>(new PersistFetchEvent(evt), JournalTimeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {
@@ -169,50 +169,50 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         }
     }
 
-    private FetchResponse Response(HttpAnswer answer, FetchPayment payment, Authorization? authorization)
+    private FetchResponse CreateResponse(BufferedHttpResponse response, FetchPayment payment, Authorization? authorization)
     {
-        var text = answer.Text();
+        var text = response.DecodeText();
         return new FetchResponse(
-            answer.Status,
-            answer.Headers,
-            text ?? Convert.ToBase64String(answer.Body),
+            response.Status,
+            response.Headers,
+            text ?? Convert.ToBase64String(response.Body),
             text is null,
-            answer.IsCut,
+            response.IsTruncated,
             payment,
-            authorization?.View(),
+            authorization?.ToReceipt(),
             command.IdempotencyKey,
             services.Time.GetElapsedTime(_started)
         );
     }
 
-    private TraceStep Step(Amount cost, Refusal? refusal, HttpAnswer? answer)
+    private TraceStep CreateTraceStep(Amount cost, Refusal? refusal, BufferedHttpResponse? response)
     {
-        var ok = refusal is null && answer is { IsSuccess: true };
+        var ok = refusal is null && response is { IsSuccess: true };
         var error =
             refusal is not null ? $"{refusal.Code}: {refusal.Message}"
             : ok ? null
-            : $"{ErrorCodes.ToolFailed}: The server returned HTTP {answer?.Status}.";
+            : $"{ErrorCodes.ToolFailed}: The server returned HTTP {response?.Status}.";
         return new TraceStep(
             0,
             "fetch",
-            OperationOf(call.Url),
+            GetOperationName(call.Url),
             _startedAt,
             services.Time.GetElapsedTime(_started),
             cost,
             ok,
             error,
-            Cut($"{call.Method} {call.Url.GetLeftPart(UriPartial.Path)}"),
-            answer is null ? null : Cut(answer.Text() ?? $"[{answer.Headers.GetValueOrDefault("content-type", "a file")}, {answer.Body.Length} bytes]")
+            Truncate($"{call.Method} {call.Url.GetLeftPart(UriPartial.Path)}"),
+            response is null ? null : Truncate(response.DecodeText() ?? $"[{response.Headers.GetValueOrDefault("content-type", "a file")}, {response.Body.Length} bytes]")
         );
     }
 
-    private static string Because(HttpAnswer? answer, string? failure) =>
-        answer is null ? $" ({failure!.TrimEnd('.')})" : $" (the server returned HTTP {answer.Status})";
+    private static string FormatCause(BufferedHttpResponse? response, string? failure) =>
+        response is null ? $" ({failure!.TrimEnd('.')})" : $" (the server returned HTTP {response.Status})";
 
-    private static string NewReservation() => $"fetch-{Guid.CreateVersion7():N}";
+    private static string CreateReservationId() => $"fetch-{Guid.CreateVersion7():N}";
 
-    private static string Cut(string text) => Truncation.ToLength(text, TraceCharacters);
+    private static string Truncate(string text) => Truncation.ToLength(text, MaxTraceLength);
 }
 
 /// <summary>A command that persists a fetch event. The reply is the updated <see cref="Authorization"/> or a <see cref="Refusal"/>.</summary>
-internal sealed record FetchRecord(IFetchEvent Event);
+internal sealed record PersistFetchEvent(IFetchEvent Event);

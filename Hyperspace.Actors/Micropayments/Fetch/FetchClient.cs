@@ -10,15 +10,15 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <param name="Status">The HTTP status code.</param>
 /// <param name="Headers">The headers, keyed by lowercase name. Repeated headers are joined with commas.</param>
 /// <param name="WwwAuthenticate">The values of the <c>WWW-Authenticate</c> headers, one per header line.</param>
-/// <param name="Body">The body, truncated to <see cref="FetchLimits.ResponseBytes"/>.</param>
-/// <param name="IsCut">Whether the body was truncated.</param>
-internal sealed record HttpAnswer(int Status, IReadOnlyDictionary<string, string> Headers, IReadOnlyList<string> WwwAuthenticate, byte[] Body, bool IsCut)
+/// <param name="Body">The body, truncated to <see cref="FetchLimits.MaxResponseBytes"/>.</param>
+/// <param name="IsTruncated">Whether the body was truncated.</param>
+internal sealed record BufferedHttpResponse(int Status, IReadOnlyDictionary<string, string> Headers, IReadOnlyList<string> WwwAuthenticate, byte[] Body, bool IsTruncated)
 {
     /// <summary>Whether the status code is 2xx.</summary>
     public bool IsSuccess => Status is >= 200 and < 300;
 
     /// <summary>Decodes the body using the charset in the Content-Type header, or UTF-8 by default. Returns null if the body is not valid text.</summary>
-    public string? Text()
+    public string? DecodeText()
     {
         if (
             MediaTypeHeaderValue.TryParse(Headers.GetValueOrDefault("content-type"), out var type)
@@ -30,7 +30,7 @@ internal sealed record HttpAnswer(int Status, IReadOnlyDictionary<string, string
         }
 
         // Truncation can split a multibyte character.
-        for (var end = Body.Length; end >= Math.Max(0, Body.Length - (IsCut ? 3 : 0)); end--)
+        for (var end = Body.Length; end >= Math.Max(0, Body.Length - (IsTruncated ? 3 : 0)); end--)
         {
             if (Utf8.IsValid(Body.AsSpan(0, end)))
             {
@@ -57,15 +57,15 @@ internal sealed class FetchClient : IDisposable
 {
     private const int MaxHeaderKilobytes = 64;
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
-    private readonly HttpClient _unpaid = ClientOf(PublicAddresses.ConnectOrLoopbackAsync, TimeSpan.FromMinutes(2));
+    private readonly HttpClient _unpaid = CreateClient(PublicAddresses.ConnectOrLoopbackAsync, TimeSpan.FromMinutes(2));
 
     /// <summary>Sends a request without a payment.</summary>
     /// <exception cref="HttpRequestException">No complete response was received.</exception>
     /// <exception cref="IOException">No complete response was received.</exception>
-    public Task<HttpAnswer> SendAsync(HttpCall call, CancellationToken cancellationToken)
+    public Task<BufferedHttpResponse> SendAsync(HttpCall call, CancellationToken cancellationToken)
     {
-        var request = RequestOf(call);
-        request.Headers.TryAddWithoutValidation("Accept-Payment", MppChallenges.Accepted);
+        var request = CreateRequest(call);
+        request.Headers.TryAddWithoutValidation("Accept-Payment", MppChallenges.AcceptPaymentValue);
         return SendAsync(_unpaid, request, cancellationToken);
     }
 
@@ -75,7 +75,7 @@ internal sealed class FetchClient : IDisposable
     /// </summary>
     /// <exception cref="HttpRequestException">No complete response was received. The payment may have been made.</exception>
     /// <exception cref="IOException">No complete response was received. The payment may have been made.</exception>
-    public static async Task<HttpAnswer> PayAsync(
+    public static async Task<BufferedHttpResponse> PayAsync(
         HttpCall call,
         string idempotencyKey,
         (string Header, string Value) credential,
@@ -83,14 +83,14 @@ internal sealed class FetchClient : IDisposable
     )
     {
         var connections = 0;
-        using var client = ClientOf(
+        using var client = CreateClient(
             (context, token) =>
                 Interlocked.Increment(ref connections) == 1
                     ? PublicAddresses.ConnectOrLoopbackAsync(context, token)
                     : throw new IOException("The connection was lost."),
             TimeSpan.Zero
         );
-        var request = RequestOf(call);
+        var request = CreateRequest(call);
         request.Headers.TryAddWithoutValidation("Idempotency-Key", idempotencyKey);
         request.Headers.TryAddWithoutValidation(credential.Header, credential.Value);
         return await SendAsync(client, request, cancellationToken).ConfigureAwait(false);
@@ -98,7 +98,7 @@ internal sealed class FetchClient : IDisposable
 
     public void Dispose() => _unpaid.Dispose();
 
-    private static HttpClient ClientOf(Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect, TimeSpan lifetime) =>
+    private static HttpClient CreateClient(Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect, TimeSpan lifetime) =>
         new(
             new SocketsHttpHandler
             {
@@ -119,7 +119,7 @@ internal sealed class FetchClient : IDisposable
             Timeout = Timeout.InfiniteTimeSpan,
         };
 
-    private static HttpRequestMessage RequestOf(HttpCall call)
+    private static HttpRequestMessage CreateRequest(HttpCall call)
     {
         var request = new HttpRequestMessage(new HttpMethod(call.Method), call.Url)
         {
@@ -144,7 +144,7 @@ internal sealed class FetchClient : IDisposable
         return request;
     }
 
-    private static async Task<HttpAnswer> SendAsync(HttpClient client, HttpRequestMessage request, CancellationToken cancellationToken)
+    private static async Task<BufferedHttpResponse> SendAsync(HttpClient client, HttpRequestMessage request, CancellationToken cancellationToken)
     {
         using (request)
         {
@@ -152,12 +152,12 @@ internal sealed class FetchClient : IDisposable
             var stream = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
             await using (stream.ConfigureAwait(false))
             {
-                var (body, isCut) = await BoundedReader.ReadUpToAsync(stream, FetchLimits.ResponseBytes, cancellationToken).ConfigureAwait(false);
+                var (body, isTruncated) = await BoundedReader.ReadUpToAsync(stream, FetchLimits.MaxResponseBytes, cancellationToken).ConfigureAwait(false);
                 var headers = response
                     .Headers.Concat(response.Content.Headers)
                     .ToDictionary(h => h.Key.ToLowerInvariant(), h => string.Join(", ", h.Value), StringComparer.Ordinal);
                 var challenges = response.Headers.NonValidated.TryGetValues("WWW-Authenticate", out var lines) ? lines.ToList() : [];
-                return new HttpAnswer((int)response.StatusCode, headers, challenges, body, isCut);
+                return new BufferedHttpResponse((int)response.StatusCode, headers, challenges, body, isTruncated);
             }
         }
     }

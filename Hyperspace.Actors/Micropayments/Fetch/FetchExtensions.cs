@@ -18,10 +18,10 @@ public static class FetchExtensions
     /// Registers <see cref="ActorKeys.Fetches"/>. Call this method after registering the engine. Requires the <see cref="PeerOptions"/>,
     /// <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services, and the chain services if any chain is configured.
     /// </summary>
-    public static AkkaConfigurationBuilder WithFetch(this AkkaConfigurationBuilder builder) => builder.WithFetch(new FetchTimes());
+    public static AkkaConfigurationBuilder WithFetch(this AkkaConfigurationBuilder builder) => builder.WithFetch(new FetchTimeouts());
 
     /// <summary>Registers <see cref="ActorKeys.Fetches"/> with custom timeouts.</summary>
-    internal static AkkaConfigurationBuilder WithFetch(this AkkaConfigurationBuilder builder, FetchTimes times) =>
+    internal static AkkaConfigurationBuilder WithFetch(this AkkaConfigurationBuilder builder, FetchTimeouts timeouts) =>
         builder
             .WithJournalFormat("hyperspace-fetch", SerializerIds.Fetch, FetchJournal.Format)
             .WithEntities<ActorKeys.Fetches>(
@@ -41,7 +41,7 @@ public static class FetchExtensions
                         static () => RandomNumberGenerator.GetBytes(32),
                         registry
                     );
-                    return _ => ActorProps.Create(() => new FetchActor(services, resolver.GetService<IChains>(), times));
+                    return _ => ActorProps.Create(() => new FetchActor(services, resolver.GetService<IChains>(), timeouts));
                 },
                 _ => FetchActor.EntityId
             )

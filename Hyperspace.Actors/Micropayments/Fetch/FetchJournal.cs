@@ -32,7 +32,7 @@ internal static class FetchJournal
                         Number = (uint)e.Number,
                         Reference = e.Reference ?? "",
                     },
-                m => new(m.Key, (int)m.Number, OrNull(m.Reference))
+                m => new(m.Key, (int)m.Number, NullIfEmpty(m.Reference))
             )
             .Map<FetchEvents.Unused, Journal.Unused>("fetch-unused:1", e => new() { Key = e.Key, Number = (uint)e.Number }, m => new(m.Key, (int)m.Number))
             .Map<FetchSnapshot, Journal.Snapshot>(
@@ -50,10 +50,10 @@ internal static class FetchJournal
                             }),
                         },
                     },
-                m => new([.. m.Standings.Select(a => new Authorization(ToRecord(a.Authorized), (FetchOutcome)a.Outcome, OrNull(a.Reference)))])
+                m => new([.. m.Standings.Select(a => new Authorization(ToRecord(a.Authorized), (FetchOutcome)a.Outcome, NullIfEmpty(a.Reference)))])
             );
 
-    private static string? OrNull(string text) => text.Length > 0 ? text : null;
+    private static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
 
     private static Journal.Authorized ToMessage(FetchEvents.Authorized e) =>
         new()

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 internal enum FetchOutcome
 {
     /// <summary>The authorization was sent or was about to be sent, and its outcome is unknown.</summary>
-    Unclear = 0,
+    Unknown = 0,
 
     /// <summary>The server rejected the authorization but could still redeem it.</summary>
     Refused = 1,
@@ -32,31 +32,31 @@ internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome
     public Amount Amount => new(Signed.Micro, Currency.Parse(Signed.Currency));
 
     /// <summary>Whether the payment is made through Stripe instead of on chain.</summary>
-    public bool IsByStripe => Signed.Wire == PaymentOffer.Stripe;
+    public bool IsStripe => Signed.Wire == PaymentOffer.Stripe;
 
     /// <summary>
     /// Whether the authorization has a credential and therefore may have been sent. A Stripe authorization has no credential until its token is created.
     /// </summary>
-    public bool IsReady => Signed.Credential.Length > 0;
+    public bool HasCredential => Signed.Credential.Length > 0;
 
     /// <summary>Whether the authorization is unresolved, so that its amount stays reserved.</summary>
-    public bool IsOpen => Outcome is FetchOutcome.Unclear or FetchOutcome.Refused;
+    public bool IsOpen => Outcome is FetchOutcome.Unknown or FetchOutcome.Refused;
 
     /// <summary>The time at which the authorization expires.</summary>
-    public DateTimeOffset End => DateTimeOffset.FromUnixTimeSeconds((long)Signed.ValidBefore);
+    public DateTimeOffset ExpiresAt => DateTimeOffset.FromUnixTimeSeconds((long)Signed.ValidBefore);
 
     /// <summary>The name of the system that can confirm the outcome, for use in messages.</summary>
-    public string Witness => IsByStripe ? "Stripe" : "the chain";
+    public string OutcomeSource => IsStripe ? "Stripe" : "the chain";
 
     /// <summary>Converts the authorization to the receipt that is returned to callers.</summary>
-    public FetchReceipt View() =>
+    public FetchReceipt ToReceipt() =>
         new(
             Signed.Wire,
             Signed.ChainId,
-            IsByStripe ? Encoding.UTF8.GetString(Signed.Payee) : Evm.Hex.Encode(Signed.Payee),
+            IsStripe ? Encoding.UTF8.GetString(Signed.Payee) : Evm.Hex.Encode(Signed.Payee),
             Amount,
             Evm.Hex.Encode(Signed.Nonce),
-            End,
+            ExpiresAt,
             Reference
         );
 }
@@ -65,10 +65,10 @@ internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome
 internal abstract record FetchDecision
 {
     /// <summary>The decision to send the request and, if payment is required, sign an authorization with the specified number.</summary>
-    public sealed record Ask(int Number) : FetchDecision;
+    public sealed record SendNew(int Number) : FetchDecision;
 
     /// <summary>The decision to resend an existing authorization without signing a new one.</summary>
-    public sealed record SendAgain(Authorization Authorization) : FetchDecision;
+    public sealed record Resend(Authorization Authorization) : FetchDecision;
 
     /// <summary>The decision to reject the fetch.</summary>
     public sealed record Refuse(Refusal Refusal) : FetchDecision;
@@ -105,9 +105,9 @@ internal sealed record FetchState
         var earlier = Calls.GetValueOrDefault(key, []);
         if (earlier.Count == 0)
         {
-            return OpenCount >= FetchLimits.OpenAuthorizations
-                ? Refuse(ErrorCodes.RateLimited, $"Too many payments are unresolved (maximum {FetchLimits.OpenAuthorizations}). Wait for some of them to complete or expire.")
-                : new FetchDecision.Ask(1);
+            return OpenCount >= FetchLimits.MaxOpenAuthorizations
+                ? Refuse(ErrorCodes.RateLimited, $"Too many payments are unresolved (maximum {FetchLimits.MaxOpenAuthorizations}). Wait for some of them to complete or expire.")
+                : new FetchDecision.SendNew(1);
         }
 
         if (earlier[0].Signed.Fingerprint != fingerprint)
@@ -118,26 +118,26 @@ internal sealed record FetchState
         var last = earlier[^1];
         return last.Outcome switch
         {
-            FetchOutcome.Unclear when !last.IsReady => Refuse(
+            FetchOutcome.Unknown when !last.HasCredential => Refuse(
                 ErrorCodes.PaymentPending,
                 $"This peer stopped while preparing a payment of {last.Amount}, which was never sent. The payment will be canceled within a minute. "
                     + $"Try again then."
             ),
-            FetchOutcome.Unclear or FetchOutcome.Paid when now < last.End => new FetchDecision.SendAgain(last),
-            FetchOutcome.Unclear => Refuse(
+            FetchOutcome.Unknown or FetchOutcome.Paid when now < last.ExpiresAt => new FetchDecision.Resend(last),
+            FetchOutcome.Unknown => Refuse(
                 ErrorCodes.PaymentPending,
-                $"The authorization for {last.Amount} expired at {last.End:O}, and it is not yet known whether it was used. "
-                    + $"The amount stays reserved, and no new payment is signed, until {last.Witness} confirms the outcome."
+                $"The authorization for {last.Amount} expired at {last.ExpiresAt:O}, and it is not yet known whether it was used. "
+                    + $"The amount stays reserved, and no new payment is signed, until {last.OutcomeSource} confirms the outcome."
             ),
             FetchOutcome.Paid => Refuse(
                 ErrorCodes.AlreadyServed,
                 $"This call was already paid ({last.Amount}) and served. To pay and call again, use a new idempotency key."
             ),
-            _ when earlier.Count >= FetchLimits.AuthorizationsPerCall => Refuse(
+            _ when earlier.Count >= FetchLimits.MaxAuthorizationsPerCall => Refuse(
                 ErrorCodes.RateLimited,
-                $"This call has reached the limit of {FetchLimits.AuthorizationsPerCall} rejected or expired payments. Use a new idempotency key."
+                $"This call has reached the limit of {FetchLimits.MaxAuthorizationsPerCall} rejected or expired payments. Use a new idempotency key."
             ),
-            _ => new FetchDecision.Ask(earlier.Count + 1),
+            _ => new FetchDecision.SendNew(earlier.Count + 1),
         };
     }
 
@@ -146,31 +146,31 @@ internal sealed record FetchState
     /// unused. A new authorization requires that the call's earlier ones were rejected or unused, and that its nonce is unique. Some servers issue the same
     /// challenge to two calls, and one transfer would then count for both.
     /// </summary>
-    public bool Accepts(IFetchEvent happened)
+    public bool Accepts(IFetchEvent evt)
     {
-        var known = Find(happened.Key, happened.Number);
-        var earlier = Calls.GetValueOrDefault(happened.Key, []);
-        return happened switch
+        var known = Find(evt.Key, evt.Number);
+        var earlier = Calls.GetValueOrDefault(evt.Key, []);
+        return evt switch
         {
-            FetchEvents.Authorized e => happened.Number == earlier.Count + 1
+            FetchEvents.Authorized e => evt.Number == earlier.Count + 1
                 && earlier.All(a => a.Outcome is FetchOutcome.Refused or FetchOutcome.Unused)
-                && !Nonces.Contains(NonceOf(e)),
-            FetchEvents.Minted => known is { Outcome: FetchOutcome.Unclear, IsReady: false },
-            FetchEvents.Refused => known?.Outcome is FetchOutcome.Unclear,
+                && !Nonces.Contains(GetNonceKey(e)),
+            FetchEvents.Minted => known is { Outcome: FetchOutcome.Unknown, HasCredential: false },
+            FetchEvents.Refused => known?.Outcome is FetchOutcome.Unknown,
             _ => known?.IsOpen ?? false,
         };
     }
 
     /// <summary>Returns the state after applying an event.</summary>
-    public FetchState Apply(IFetchEvent happened) =>
-        happened switch
+    public FetchState Apply(IFetchEvent evt) =>
+        evt switch
         {
-            FetchEvents.Authorized e => Pruned(e.AtMs).With(e),
+            FetchEvents.Authorized e => Prune(e.AtMs).With(e),
             FetchEvents.Minted e => With(e),
-            FetchEvents.Refused => With(happened, FetchOutcome.Refused, null),
-            FetchEvents.Paid e => With(happened, FetchOutcome.Paid, e.Reference),
-            FetchEvents.Unused => With(happened, FetchOutcome.Unused, null),
-            _ => throw new InvalidOperationException($"Unexpected event {happened.GetType().Name} for a fetch."),
+            FetchEvents.Refused => With(evt, FetchOutcome.Refused, null),
+            FetchEvents.Paid e => With(evt, FetchOutcome.Paid, e.Reference),
+            FetchEvents.Unused => With(evt, FetchOutcome.Unused, null),
+            _ => throw new InvalidOperationException($"Unexpected event {evt.GetType().Name} for a fetch."),
         };
 
     /// <summary>Returns the authorization for a reservation, or null if there is none.</summary>
@@ -184,8 +184,8 @@ internal sealed record FetchState
         this with
         {
             OpenCount = OpenCount + 1,
-            Nonces = Nonces.Add(NonceOf(signed)),
-            Calls = Calls.SetItem(signed.Key, Calls.GetValueOrDefault(signed.Key, []).Add(new Authorization(signed, FetchOutcome.Unclear, null))),
+            Nonces = Nonces.Add(GetNonceKey(signed)),
+            Calls = Calls.SetItem(signed.Key, Calls.GetValueOrDefault(signed.Key, []).Add(new Authorization(signed, FetchOutcome.Unknown, null))),
         };
 
     private FetchState With(FetchEvents.Minted minted)
@@ -195,34 +195,34 @@ internal sealed record FetchState
         return this with { Calls = Calls.SetItem(minted.Key, call.SetItem(index, ready)) };
     }
 
-    private FetchState With(IFetchEvent happened, FetchOutcome outcome, string? reference)
+    private FetchState With(IFetchEvent evt, FetchOutcome outcome, string? reference)
     {
-        var call = Calls[happened.Key];
+        var call = Calls[evt.Key];
         return this with
         {
             OpenCount = outcome is FetchOutcome.Paid or FetchOutcome.Unused ? OpenCount - 1 : OpenCount,
-            Calls = Calls.SetItem(happened.Key, call.SetItem(happened.Number - 1, call[happened.Number - 1] with { Outcome = outcome, Reference = reference })),
+            Calls = Calls.SetItem(evt.Key, call.SetItem(evt.Number - 1, call[evt.Number - 1] with { Outcome = outcome, Reference = reference })),
         };
     }
 
-    private FetchState Pruned(long nowMs)
+    private FetchState Prune(long nowMs)
     {
         if (Calls.Count == 0 || Calls.Count % PruneEvery != 0)
         {
             return this;
         }
 
-        var past = DateTimeOffset.FromUnixTimeMilliseconds(nowMs) - Retention;
+        var cutoff = DateTimeOffset.FromUnixTimeMilliseconds(nowMs) - Retention;
         var known = Calls.Where(c => c.Value.All(a => !a.IsOpen)).OrderByDescending(c => c.Value[^1].Signed.ValidBefore).ToList();
-        var forgotten = known.Where((c, i) => i >= FetchLimits.RememberedCalls || c.Value[^1].End < past).ToList();
+        var evicted = known.Where((c, i) => i >= FetchLimits.MaxRetainedCalls || c.Value[^1].ExpiresAt < cutoff).ToList();
         return this with
         {
-            Calls = Calls.RemoveRange(forgotten.Select(c => c.Key)),
-            Nonces = Nonces.Except(forgotten.SelectMany(c => c.Value).Select(a => NonceOf(a.Signed))),
+            Calls = Calls.RemoveRange(evicted.Select(c => c.Key)),
+            Nonces = Nonces.Except(evicted.SelectMany(c => c.Value).Select(a => GetNonceKey(a.Signed))),
         };
     }
 
-    internal static string NonceOf(FetchEvents.Authorized signed) => $"{signed.ChainId}:{Convert.ToHexStringLower(signed.Nonce)}";
+    internal static string GetNonceKey(FetchEvents.Authorized signed) => $"{signed.ChainId}:{Convert.ToHexStringLower(signed.Nonce)}";
 
     private static FetchDecision.Refuse Refuse(string code, string message) => new(new Refusal(code, message));
 }
@@ -231,14 +231,14 @@ internal sealed record FetchState
 internal sealed record FetchSnapshot(IReadOnlyList<Authorization> Authorizations)
 {
     /// <summary>Creates a snapshot from a state.</summary>
-    public static FetchSnapshot Of(FetchState state) => new([.. state.Calls.Values.SelectMany(c => c)]);
+    public static FetchSnapshot FromState(FetchState state) => new([.. state.Calls.Values.SelectMany(c => c)]);
 
     /// <summary>Restores the state from the snapshot.</summary>
     public FetchState ToState() =>
         new()
         {
             OpenCount = Authorizations.Count(a => a.IsOpen),
-            Nonces = [.. Authorizations.Select(a => FetchState.NonceOf(a.Signed))],
+            Nonces = [.. Authorizations.Select(a => FetchState.GetNonceKey(a.Signed))],
             Calls = Authorizations
                 .GroupBy(a => a.Signed.Key, StringComparer.Ordinal)
                 .ToImmutableDictionary(g => g.Key, g => g.OrderBy(a => a.Signed.Number).ToImmutableList(), StringComparer.Ordinal),

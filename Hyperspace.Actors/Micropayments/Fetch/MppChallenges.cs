@@ -18,19 +18,19 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 internal static class MppChallenges
 {
     /// <summary>The <c>Accept-Payment</c> header value that lists the supported payment methods.</summary>
-    public const string Accepted = $"{Evm}, {Stripe};q=0.5";
+    public const string AcceptPaymentValue = $"{Evm}, {Stripe};q=0.5";
 
     private const string Evm = "evm/charge";
     private const string Stripe = "stripe/charge";
-    private const int MaxHeader = 32 * 1024;
-    private const int MaxRequest = 16 * 1024;
-    private const int MaxSeller = 128;
+    private const int MaxHeaderLength = 32 * 1024;
+    private const int MaxRequestLength = 16 * 1024;
+    private const int MaxSellerLength = 128;
     private static readonly TimeSpan DefaultValidity = TimeSpan.FromMinutes(5);
 
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
     // The challenge parameters that a credential echoes, in the order that the draft defines.
-    private static readonly string[] Echoed = ["id", "realm", "method", "intent", "description", "digest", "expires", "header", "opaque"];
+    private static readonly string[] EchoedParameters = ["id", "realm", "method", "intent", "description", "digest", "expires", "header", "opaque"];
 
     /// <summary>Returns the parameters of each <c>Payment</c> challenge, in order. Challenges of other schemes are skipped.</summary>
     /// <exception cref="FormatException">A header cannot be parsed.</exception>
@@ -45,10 +45,10 @@ internal static class MppChallenges
     /// </exception>
     public static PaymentOffer Read(IReadOnlyDictionary<string, string> challenge, ReadOnlySpan<byte> body, DateTimeOffset now)
     {
-        var method = Required(challenge, "method") + "/" + Required(challenge, "intent");
+        var method = GetRequired(challenge, "method") + "/" + GetRequired(challenge, "intent");
         if (method is not (Evm or Stripe))
         {
-            throw new FormatException($"The server accepts '{PaymentOffer.Short(method)}', but this peer supports only {Evm}, {Stripe} and x402 exact.");
+            throw new FormatException($"The server accepts '{PaymentOffer.Truncate(method)}', but this peer supports only {Evm}, {Stripe} and x402 exact.");
         }
 
         // RFC 9530 wraps the digest in colons, which mppx omits.
@@ -60,18 +60,18 @@ internal static class MppChallenges
             throw new FormatException("The challenge's digest does not match the request body.");
         }
 
-        using var request = Request(Required(challenge, "request"));
-        var end = challenge.TryGetValue("expires", out var expires) ? Time(expires) : now + DefaultValidity;
+        using var request = ParseRequest(GetRequired(challenge, "request"));
+        var end = challenge.TryGetValue("expires", out var expires) ? ParseExpiry(expires) : now + DefaultValidity;
         return method == Evm ? ReadToken(challenge, request.RootElement, end, now) : ReadStripe(challenge, request.RootElement, end, now);
     }
 
     /// <summary>Extracts the Shared Payment Token from a credential that <see cref="StripeOffer.Credential"/> created.</summary>
-    public static string TokenOf(string credential) =>
+    public static string GetStripeToken(string credential) =>
         StrictJson.ParseNode(Base64Url.DecodeFromChars(credential.AsSpan(MppChallenge.Scheme.Length + 1)))!["payload"]!["spt"]!.GetValue<string>();
 
     private static TokenOffer ReadToken(IReadOnlyDictionary<string, string> challenge, JsonElement request, DateTimeOffset end, DateTimeOffset now)
     {
-        var details = Member(request, "methodDetails", JsonValueKind.Object);
+        var details = GetMember(request, "methodDetails", JsonValueKind.Object);
         if (
             details.TryGetProperty("credentialTypes", out var types)
             && !(types.ValueKind == JsonValueKind.Array && types.EnumerateArray().Any(t => t.ValueEquals("authorization")))
@@ -93,71 +93,71 @@ internal static class MppChallenges
             throw new FormatException("Only tokens with 6 decimals are supported.");
         }
 
-        var (id, realm, header) = (Required(challenge, "id"), Required(challenge, "realm"), HeaderOf(challenge));
+        var (id, realm, header) = (GetRequired(challenge, "id"), GetRequired(challenge, "realm"), GetCredentialHeader(challenge));
         return new TokenOffer(
             PaymentOffer.Mpp,
-            Member(details, "chainId", JsonValueKind.Number).TryGetUInt64(out var chainId) ? chainId : throw new FormatException("The challenge's chain ID is invalid."),
-            PaymentOffer.ReadAddress(Member(request, "currency", JsonValueKind.String).GetString()!),
-            PaymentOffer.ReadAddress(Member(request, "recipient", JsonValueKind.String).GetString()!),
-            PaymentOffer.ReadUnits(Member(request, "amount", JsonValueKind.String).GetString()!),
-            PaymentOffer.ReadEnd(end, now),
+            GetMember(details, "chainId", JsonValueKind.Number).TryGetUInt64(out var chainId) ? chainId : throw new FormatException("The challenge's chain ID is invalid."),
+            PaymentOffer.ReadAddress(GetMember(request, "currency", JsonValueKind.String).GetString()!),
+            PaymentOffer.ReadAddress(GetMember(request, "recipient", JsonValueKind.String).GetString()!),
+            PaymentOffer.ReadUnits(GetMember(request, "amount", JsonValueKind.String).GetString()!),
+            PaymentOffer.ReadExpiry(end, now),
             null,
             null,
-            IsOfNewMppx(challenge) ? EvmCharge.FramedNonceOf(id, realm) : EvmCharge.NonceOf(id, realm),
+            UsesFramedNonce(challenge) ? EvmCharge.ComputeFramedNonce(id, realm) : EvmCharge.ComputeNonce(id, realm),
             (authorization, signature) =>
-                (header, Credential(challenge, Payload(authorization, signature), $"did:pkh:eip155:{chainId}:{Address(authorization.From)}"))
+                (header, CreateCredential(challenge, CreatePayload(authorization, signature), $"did:pkh:eip155:{chainId}:{Address(authorization.From)}"))
         );
     }
 
     private static StripeOffer ReadStripe(IReadOnlyDictionary<string, string> challenge, JsonElement request, DateTimeOffset end, DateTimeOffset now)
     {
-        if (Member(request, "currency", JsonValueKind.String).GetString()!.ToUpperInvariant() is var currency && currency != "USD")
+        if (GetMember(request, "currency", JsonValueKind.String).GetString()!.ToUpperInvariant() is var currency && currency != "USD")
         {
-            throw new FormatException($"The server charges cards in '{PaymentOffer.Short(currency)}', but this peer supports card payments only in USD.");
+            throw new FormatException($"The server charges cards in '{PaymentOffer.Truncate(currency)}', but this peer supports card payments only in USD.");
         }
 
-        var details = Member(request, "methodDetails", JsonValueKind.Object);
-        if (!Member(details, "paymentMethodTypes", JsonValueKind.Array).EnumerateArray().Any(type => type.ValueEquals("card")))
+        var details = GetMember(request, "methodDetails", JsonValueKind.Object);
+        if (!GetMember(details, "paymentMethodTypes", JsonValueKind.Array).EnumerateArray().Any(type => type.ValueEquals("card")))
         {
             throw new FormatException("The server accepts Stripe payments, but not by card.");
         }
 
-        var seller = Member(details, "networkId", JsonValueKind.String).GetString()!;
-        if (seller.Length is 0 or > MaxSeller || !seller.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
+        var seller = GetMember(details, "networkId", JsonValueKind.String).GetString()!;
+        if (seller.Length is 0 or > MaxSellerLength || !seller.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
         {
-            throw new FormatException($"'{PaymentOffer.Short(seller)}' is not a valid Stripe seller ID.");
+            throw new FormatException($"'{PaymentOffer.Truncate(seller)}' is not a valid Stripe seller ID.");
         }
 
-        var cents = PaymentOffer.ReadUnits(Member(request, "amount", JsonValueKind.String).GetString()!);
+        var cents = PaymentOffer.ReadUnits(GetMember(request, "amount", JsonValueKind.String).GetString()!);
         var reference = request.TryGetProperty("externalId", out var id) && id.ValueKind == JsonValueKind.String ? id.GetString() : null;
         return new StripeOffer(
             seller,
             cents <= Amount.MaxMicroUnits / StripeOffer.MicroPerCent ? cents : throw new FormatException($"The price of {cents} cents exceeds the maximum amount."),
-            PaymentOffer.ReadEnd(end < now + PaymentOffer.MaxValidity ? end : now + PaymentOffer.MaxValidity, now),
-            EvmCharge.NonceOf(Required(challenge, "id"), Required(challenge, "realm")),
-            HeaderOf(challenge),
-            token => Credential(challenge, reference is null ? new() { ["spt"] = token } : new() { ["spt"] = token, ["externalId"] = reference }, null)
+            PaymentOffer.ReadExpiry(end < now + PaymentOffer.MaxValidity ? end : now + PaymentOffer.MaxValidity, now),
+            EvmCharge.ComputeNonce(GetRequired(challenge, "id"), GetRequired(challenge, "realm")),
+            GetCredentialHeader(challenge),
+            token => CreateCredential(challenge, reference is null ? new() { ["spt"] = token } : new() { ["spt"] = token, ["externalId"] = reference }, null)
         );
     }
 
     // Servers that run mppx 0.13 or later require a different nonce than the draft does. They are identified by a marker in each challenge.
-    private static bool IsOfNewMppx(IReadOnlyDictionary<string, string> challenge) =>
+    private static bool UsesFramedNonce(IReadOnlyDictionary<string, string> challenge) =>
         challenge.TryGetValue("opaque", out var opaque) && CanonicalJson.FromBase64Url(opaque)?.ContainsKey("_mppx_nonce") == true;
 
     /// <summary>Returns the name of the header that carries the credential.</summary>
     /// <exception cref="FormatException">The challenge specifies a header that cannot be used for credentials.</exception>
-    private static string HeaderOf(IReadOnlyDictionary<string, string> challenge)
+    private static string GetCredentialHeader(IReadOnlyDictionary<string, string> challenge)
     {
         var header = challenge.GetValueOrDefault("header", "Authorization");
         return header.Equals("Authorization", StringComparison.OrdinalIgnoreCase) || !RequestHeaders.IsReserved(header)
             ? header
-            : throw new FormatException($"A credential cannot be sent in the '{PaymentOffer.Short(header)}' header.");
+            : throw new FormatException($"A credential cannot be sent in the '{PaymentOffer.Truncate(header)}' header.");
     }
 
-    private static string Credential(IReadOnlyDictionary<string, string> challenge, JsonObject payload, string? source)
+    private static string CreateCredential(IReadOnlyDictionary<string, string> challenge, JsonObject payload, string? source)
     {
         var echo = new JsonObject();
-        foreach (var name in Echoed.Where(challenge.ContainsKey))
+        foreach (var name in EchoedParameters.Where(challenge.ContainsKey))
         {
             echo[name] = challenge[name];
         }
@@ -172,7 +172,7 @@ internal static class MppChallenges
         return $"{MppChallenge.Scheme} {Base64Url.EncodeToString(Encoding.UTF8.GetBytes(credential.ToJsonString()))}";
     }
 
-    private static JsonObject Payload(TransferAuthorization authorization, byte[] signature) =>
+    private static JsonObject CreatePayload(TransferAuthorization authorization, byte[] signature) =>
         new()
         {
             ["type"] = "authorization",
@@ -187,12 +187,12 @@ internal static class MppChallenges
 
     private static string Address(ReadOnlyMemory<byte> address) => Hex.Checksummed(address.Span);
 
-    private static JsonDocument Request(string encoded)
+    private static JsonDocument ParseRequest(string encoded)
     {
         try
         {
             return
-                encoded.Length <= MaxRequest
+                encoded.Length <= MaxRequestLength
                 && StrictJson.Parse(Base64Url.DecodeFromChars(encoded), Strict) is { RootElement.ValueKind: JsonValueKind.Object } request
                 ? request
                 : throw new FormatException("The challenge's request is not a JSON object, or is too long.");
@@ -203,21 +203,21 @@ internal static class MppChallenges
         }
     }
 
-    private static DateTimeOffset Time(string text) =>
+    private static DateTimeOffset ParseExpiry(string text) =>
         DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var time)
             ? time
             : throw new FormatException("The challenge's expiry is not a valid timestamp.");
 
-    private static string Required(IReadOnlyDictionary<string, string> challenge, string name) =>
+    private static string GetRequired(IReadOnlyDictionary<string, string> challenge, string name) =>
         challenge.TryGetValue(name, out var value) && value.Length > 0 ? value : throw new FormatException($"The challenge is missing '{name}'.");
 
-    private static JsonElement Member(JsonElement json, string name, JsonValueKind kind) =>
+    private static JsonElement GetMember(JsonElement json, string name, JsonValueKind kind) =>
         json.TryGetProperty(name, out var value) && value.ValueKind == kind
             ? value
             : throw new FormatException($"'{name}' in the challenge's request is missing or has the wrong type.");
 
     private static IReadOnlyList<IReadOnlyDictionary<string, string>> Parse(string header) =>
-        header.Length <= MaxHeader
+        header.Length <= MaxHeaderLength
             ? AuthParams.Read(header, MppChallenge.Scheme)
-            : throw new FormatException($"The WWW-Authenticate header exceeds {MaxHeader} characters.");
+            : throw new FormatException($"The WWW-Authenticate header exceeds {MaxHeaderLength} characters.");
 }

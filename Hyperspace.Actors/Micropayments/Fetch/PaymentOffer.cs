@@ -37,24 +37,24 @@ internal abstract record PaymentOffer(string Wire, ulong ChainId, byte[] Token, 
         && ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var units)
         && units <= Amount.MaxMicroUnits
             ? units
-            : throw new FormatException($"'{Short(text)}' is not a valid amount in token units.");
+            : throw new FormatException($"'{Truncate(text)}' is not a valid amount in token units.");
 
     /// <summary>Parses a nonzero address.</summary>
     /// <exception cref="FormatException">The string is not a valid address or is the zero address.</exception>
     public static byte[] ReadAddress(string text) =>
         Hex.TryParseAddress(text, out var address) && address.AsSpan().ContainsAnyExcept((byte)0)
             ? address
-            : throw new FormatException($"'{Short(text)}' is not a valid nonzero address.");
+            : throw new FormatException($"'{Truncate(text)}' is not a valid nonzero address.");
 
     /// <summary>Validates an authorization's expiry time and returns it in Unix seconds.</summary>
     /// <exception cref="FormatException">The time is in the past or is more than <see cref="MaxValidity"/> in the future.</exception>
-    public static ulong ReadEnd(DateTimeOffset end, DateTimeOffset now) =>
+    public static ulong ReadExpiry(DateTimeOffset end, DateTimeOffset now) =>
         end <= now ? throw new FormatException("The offer has expired.")
         : end - now > MaxValidity ? throw new FormatException($"The authorization would be valid for longer than the maximum of {MaxValidity.TotalMinutes} minutes.")
         : (ulong)end.ToUnixTimeSeconds();
 
     /// <summary>Truncates an untrusted string for use in an error message.</summary>
-    public static string Short(string text) => text.Length <= 80 ? text : text[..80] + "…";
+    public static string Truncate(string text) => text.Length <= 80 ? text : text[..80] + "…";
 }
 
 /// <summary>An MPP or x402 offer that is paid with an EIP-3009 authorization.</summary>

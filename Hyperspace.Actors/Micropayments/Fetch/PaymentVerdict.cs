@@ -15,33 +15,33 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 internal sealed record PaymentVerdict(bool IsPaid, bool IsRefused, string? Reference)
 {
     /// <summary>Whether the payment was valid but was refunded because the tool failed. This outcome is reliable even in the response to a resend.</summary>
-    public bool IsGivenBack { get; init; }
+    public bool IsRefunded { get; init; }
 
-    private const int MaxReference = 256;
+    private const int MaxReferenceLength = 256;
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
     /// <summary>Determines the outcome from the <c>Payment-Receipt</c> (MPP) and <c>PAYMENT-RESPONSE</c> (x402) headers and the status code.</summary>
-    public static PaymentVerdict Of(HttpAnswer answer)
+    public static PaymentVerdict FromResponse(BufferedHttpResponse response)
     {
-        var mpp = Receipt(answer, "payment-receipt", text => Base64Url.DecodeFromChars(text));
-        var x402 = Receipt(answer, X402Offers.ResponseHeader.ToLowerInvariant(), Convert.FromBase64String);
-        var settled = Flag(x402, "success");
-        var isPaid = Text(mpp, "status") == "success" || settled == true || (answer.IsSuccess && settled is null);
+        var mpp = ReadReceipt(response, "payment-receipt", text => Base64Url.DecodeFromChars(text));
+        var x402 = ReadReceipt(response, X402Offers.ResponseHeader.ToLowerInvariant(), Convert.FromBase64String);
+        var settled = GetBoolean(x402, "success");
+        var isPaid = GetString(mpp, "status") == "success" || settled == true || (response.IsSuccess && settled is null);
         return new PaymentVerdict(
             isPaid,
-            !isPaid && (answer.Status == 402 || (settled == false && !answer.IsSuccess)),
-            isPaid ? Text(mpp, "reference") ?? Text(x402, "transaction") : null
+            !isPaid && (response.Status == 402 || (settled == false && !response.IsSuccess)),
+            isPaid ? GetString(mpp, "reference") ?? GetString(x402, "transaction") : null
         )
         {
-            IsGivenBack = !isPaid && settled == false && Text(x402, "errorReason") == X402Settled.ToolFailed,
+            IsRefunded = !isPaid && settled == false && GetString(x402, "errorReason") == X402Settled.ToolFailed,
         };
     }
 
-    private static JsonObject? Receipt(HttpAnswer answer, string header, Func<string, byte[]> decode)
+    private static JsonObject? ReadReceipt(BufferedHttpResponse response, string header, Func<string, byte[]> decode)
     {
         try
         {
-            return answer.Headers.GetValueOrDefault(header) is { } text ? StrictJson.ParseNode(decode(text), Strict) as JsonObject : null;
+            return response.Headers.GetValueOrDefault(header) is { } text ? StrictJson.ParseNode(decode(text), Strict) as JsonObject : null;
         }
         catch (Exception e) when (e is FormatException or JsonException)
         {
@@ -50,10 +50,10 @@ internal sealed record PaymentVerdict(bool IsPaid, bool IsRefused, string? Refer
         }
     }
 
-    private static bool? Flag(JsonObject? json, string name) => json?[name] is JsonValue value && value.TryGetValue<bool>(out var flag) ? flag : null;
+    private static bool? GetBoolean(JsonObject? json, string name) => json?[name] is JsonValue value && value.TryGetValue<bool>(out var flag) ? flag : null;
 
-    private static string? Text(JsonObject? json, string name) =>
-        json?[name] is JsonValue value && value.GetValueKind() == JsonValueKind.String && value.ToString() is { Length: > 0 and <= MaxReference } text
+    private static string? GetString(JsonObject? json, string name) =>
+        json?[name] is JsonValue value && value.GetValueKind() == JsonValueKind.String && value.ToString() is { Length: > 0 and <= MaxReferenceLength } text
             ? text
             : null;
 }

@@ -16,8 +16,8 @@ internal sealed class StripeClient : IDisposable
 {
     // Shared Payment Tokens are a preview feature that only preview API versions support.
     private const string ApiVersion = "2026-07-29.preview";
-    private const int MaxAnswerBytes = 256 * 1024;
-    private const int MaxErrorText = 300;
+    private const int MaxResponseBytes = 256 * 1024;
+    private const int MaxErrorLength = 300;
     private readonly StripeOptions _options;
     private readonly HttpClient _http;
 
@@ -28,7 +28,7 @@ internal sealed class StripeClient : IDisposable
         {
             BaseAddress = options.Url,
             Timeout = Timeout.InfiniteTimeSpan,
-            MaxResponseContentBufferSize = MaxAnswerBytes,
+            MaxResponseContentBufferSize = MaxResponseBytes,
         };
         _http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(options.SecretKey + ":")));
         _http.DefaultRequestHeaders.Add("Stripe-Version", ApiVersion);
@@ -63,7 +63,7 @@ internal sealed class StripeClient : IDisposable
             Content = new FormUrlEncodedContent(form),
             Headers = { { "Idempotency-Key", idempotencyKey } },
         };
-        var token = await AskAsync(request, cancellationToken).ConfigureAwait(false);
+        var token = await SendAsync(request, cancellationToken).ConfigureAwait(false);
         return token["status"]?.ToString() == "requires_action"
                 ? throw new HttpRequestException("Stripe requires confirmation from the cardholder, such as 3-D Secure.")
             : token["id"]?.ToString() is { Length: > 0 and <= 255 } id && id.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') ? id
@@ -74,26 +74,26 @@ internal sealed class StripeClient : IDisposable
     /// Returns the outcome of an unresolved authorization, or null if there is none yet. If the server rejected the token, this method revokes it.
     /// </summary>
     /// <param name="authorization">A Stripe authorization whose token has been created.</param>
-    /// <param name="hasEnded">Whether the token has expired, according to the local clock.</param>
+    /// <param name="hasExpired">Whether the token has expired, according to the local clock.</param>
     /// <param name="cancellationToken">A token that cancels the request.</param>
     /// <exception cref="HttpRequestException">The request to Stripe failed. The message contains the reason.</exception>
-    public async Task<IFetchEvent?> FateAsync(Authorization authorization, bool hasEnded, CancellationToken cancellationToken)
+    public async Task<IFetchEvent?> GetOutcomeAsync(Authorization authorization, bool hasExpired, CancellationToken cancellationToken)
     {
         var signed = authorization.Signed;
-        var id = MppChallenges.TokenOf(signed.Credential);
+        var id = MppChallenges.GetStripeToken(signed.Credential);
         using var get = new HttpRequestMessage(HttpMethod.Get, $"/v1/shared_payment/{(_options.IsTest ? "granted" : "issued")}_tokens/{id}");
-        var token = await AskAsync(get, cancellationToken).ConfigureAwait(false);
-        if (authorization.Outcome == FetchOutcome.Refused && !IsUsed(token) && !IsOver(token))
+        var token = await SendAsync(get, cancellationToken).ConfigureAwait(false);
+        if (authorization.Outcome == FetchOutcome.Refused && !IsUsed(token) && !IsExpiredOrRevoked(token))
         {
             using var revoke = new HttpRequestMessage(
                 HttpMethod.Post,
                 _options.IsTest ? $"/v1/test_helpers/shared_payment/granted_tokens/{id}/revoke" : $"/v1/shared_payment/issued_tokens/{id}/revoke"
             );
-            token = await AskAsync(revoke, cancellationToken).ConfigureAwait(false);
+            token = await SendAsync(revoke, cancellationToken).ConfigureAwait(false);
         }
 
         return IsUsed(token) ? new FetchEvents.Paid(signed.Key, signed.Number, null)
-            : IsOver(token) || hasEnded ? new FetchEvents.Unused(signed.Key, signed.Number)
+            : IsExpiredOrRevoked(token) || hasExpired ? new FetchEvents.Unused(signed.Key, signed.Number)
             : null;
     }
 
@@ -102,30 +102,30 @@ internal sealed class StripeClient : IDisposable
         token["deactivated_reason"]?.ToString() is "consumed" or "resolved"
         || (token["usage_details"]?["amount_captured"]?["value"] is JsonValue captured && !(captured.TryGetValue<long>(out var cents) && cents == 0));
 
-    private static bool IsOver(JsonObject token) => token["deactivated_reason"]?.ToString() is "expired" or "revoked";
+    private static bool IsExpiredOrRevoked(JsonObject token) => token["deactivated_reason"]?.ToString() is "expired" or "revoked";
 
-    private async Task<JsonObject> AskAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    private async Task<JsonObject> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         using var response = await _http.SendAsync(request, cancellationToken).ConfigureAwait(false);
         var body = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
-        JsonObject? answer;
+        JsonObject? json;
         try
         {
-            answer = StrictJson.ParseNode(body, default) as JsonObject;
+            json = StrictJson.ParseNode(body, default) as JsonObject;
         }
         catch (JsonException)
         {
             throw new HttpRequestException($"Stripe returned HTTP {(int)response.StatusCode} without a JSON body.", null, response.StatusCode);
         }
 
-        if (response.IsSuccessStatusCode && answer is not null)
+        if (response.IsSuccessStatusCode && json is not null)
         {
-            return answer;
+            return json;
         }
 
-        var why = (answer?["error"] as JsonObject)?["message"]?.ToString().Replace(_options.SecretKey, "***", StringComparison.Ordinal);
+        var errorMessage = (json?["error"] as JsonObject)?["message"]?.ToString().Replace(_options.SecretKey, "***", StringComparison.Ordinal);
         throw new HttpRequestException(
-            $"Stripe returned HTTP {(int)response.StatusCode}: {Truncation.ToLength(why ?? "no reason", MaxErrorText)}",
+            $"Stripe returned HTTP {(int)response.StatusCode}: {Truncation.ToLength(errorMessage ?? "no reason", MaxErrorLength)}",
             null,
             response.StatusCode
         );

@@ -15,9 +15,9 @@ internal sealed class UnpaidFetches
 
     /// <summary>Records the result of a fetch.</summary>
     /// <param name="fetch">The fetch command.</param>
-    /// <param name="isAskedToPay">Whether the server requested payment in this attempt.</param>
+    /// <param name="isPaymentRequested">Whether the server requested payment in this attempt.</param>
     /// <param name="reply">The reply that is returned to the caller.</param>
-    public void Note(FetchCommands.Fetch fetch, bool isAskedToPay, object reply)
+    public void Record(FetchCommands.Fetch fetch, bool isPaymentRequested, object reply)
     {
         var isOwed = reply is FetchResponse { Payment: FetchPayment.Refused } or Refusal { Code: not ErrorCodes.AlreadyServed };
         if (!isOwed && _last.GetValueOrDefault(fetch.SessionId)?.IdempotencyKey == fetch.IdempotencyKey)
@@ -25,11 +25,11 @@ internal sealed class UnpaidFetches
             _last.Remove(fetch.SessionId);
         }
 
-        if (isOwed && isAskedToPay)
+        if (isOwed && isPaymentRequested)
         {
             _last.Remove(fetch.SessionId);
             _last.Add(fetch.SessionId, fetch);
-            if (_last.Count > FetchLimits.UnpaidSessions)
+            if (_last.Count > FetchLimits.MaxUnpaidSessions)
             {
                 _last.RemoveAt(0);
             }
@@ -55,7 +55,7 @@ internal sealed class UnpaidFetches
         }
 
         _settled.Add((session, key), fetch);
-        if (_settled.Count > FetchLimits.UnpaidSessions)
+        if (_settled.Count > FetchLimits.MaxUnpaidSessions)
         {
             _settled.RemoveAt(0);
         }

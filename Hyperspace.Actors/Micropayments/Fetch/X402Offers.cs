@@ -22,7 +22,7 @@ internal static class X402Offers
     /// <summary>The name of the header that reports the payment's outcome.</summary>
     public const string ResponseHeader = "PAYMENT-RESPONSE";
 
-    private const int MaxHeader = 32 * 1024;
+    private const int MaxHeaderLength = 32 * 1024;
     private const int MaxOffers = 64;
     private const string NetworkPrefix = "eip155:";
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
@@ -64,7 +64,7 @@ internal static class X402Offers
     {
         try
         {
-            return header.Length <= MaxHeader && StrictJson.ParseNode(Convert.FromBase64String(header), Strict) is JsonObject json
+            return header.Length <= MaxHeaderLength && StrictJson.ParseNode(Convert.FromBase64String(header), Strict) is JsonObject json
                 ? json
                 : throw new FormatException("The payment header is too long or is not a base64-encoded JSON object.");
         }
@@ -76,24 +76,24 @@ internal static class X402Offers
 
     private static PaymentOffer Read(JsonObject required, JsonObject accepted, DateTimeOffset now)
     {
-        if (Text(accepted, "scheme") is var scheme && scheme != "exact")
+        if (GetRequiredString(accepted, "scheme") is var scheme && scheme != "exact")
         {
-            throw new FormatException($"Scheme '{PaymentOffer.Short(scheme)}' is not supported.");
+            throw new FormatException($"Scheme '{PaymentOffer.Truncate(scheme)}' is not supported.");
         }
 
-        var network = Text(accepted, "network");
+        var network = GetRequiredString(accepted, "network");
         if (
             !network.StartsWith(NetworkPrefix, StringComparison.Ordinal)
             || !ulong.TryParse(network.AsSpan(NetworkPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var chainId)
         )
         {
-            throw new FormatException($"Network '{PaymentOffer.Short(network)}' is not an EVM chain.");
+            throw new FormatException($"Network '{PaymentOffer.Truncate(network)}' is not an EVM chain.");
         }
 
         var extra = accepted["extra"] as JsonObject;
         if (extra?["assetTransferMethod"] is { } transfer && transfer.ToString() != "eip3009")
         {
-            throw new FormatException($"Asset transfer method '{PaymentOffer.Short(transfer.ToString())}' is not supported.");
+            throw new FormatException($"Asset transfer method '{PaymentOffer.Truncate(transfer.ToString())}' is not supported.");
         }
 
         if (accepted["maxTimeoutSeconds"] is not JsonValue timeout || !timeout.TryGetValue<int>(out var seconds) || seconds <= 0)
@@ -104,19 +104,19 @@ internal static class X402Offers
         return new TokenOffer(
             PaymentOffer.X402,
             chainId,
-            PaymentOffer.ReadAddress(Text(accepted, "asset")),
-            PaymentOffer.ReadAddress(Text(accepted, "payTo")),
-            PaymentOffer.ReadUnits(Text(accepted, "amount")),
+            PaymentOffer.ReadAddress(GetRequiredString(accepted, "asset")),
+            PaymentOffer.ReadAddress(GetRequiredString(accepted, "payTo")),
+            PaymentOffer.ReadUnits(GetRequiredString(accepted, "amount")),
             // Use the validity period that the server requests, capped at this peer's maximum.
             (ulong)(now + TimeSpan.FromSeconds(Math.Min(seconds, PaymentOffer.MaxValidity.TotalSeconds))).ToUnixTimeSeconds(),
             extra?["name"]?.ToString(),
             extra?["version"]?.ToString(),
             null,
-            (authorization, signature) => (SignatureHeader, Payment(required, accepted, authorization, signature))
+            (authorization, signature) => (SignatureHeader, EncodePayment(required, accepted, authorization, signature))
         );
     }
 
-    private static string Payment(JsonObject required, JsonObject accepted, TransferAuthorization authorization, byte[] signature)
+    private static string EncodePayment(JsonObject required, JsonObject accepted, TransferAuthorization authorization, byte[] signature)
     {
         var payment = new JsonObject
         {
@@ -147,6 +147,6 @@ internal static class X402Offers
         return Convert.ToBase64String(Encoding.UTF8.GetBytes(payment.ToJsonString()));
     }
 
-    private static string Text(JsonObject json, string name) =>
+    private static string GetRequiredString(JsonObject json, string name) =>
         json[name] is JsonValue value && value.TryGetValue<string>(out var text) ? text : throw new FormatException($"The offer is missing '{name}'.");
 }

@@ -38,43 +38,43 @@ internal readonly record struct Account
     /// Returns a counterparty's account. The balance is positive if the counterparty owes this peer, and negative if this peer owes the counterparty.
     /// </summary>
     /// <param name="counterparty">A peer ID, or <c>eip155:{chainId}:{0x…}</c> for a counterparty that is identified only by its address.</param>
-    public static Account Peer(string counterparty) => Of(PeerPrefix, counterparty);
+    public static Account Peer(string counterparty) => Create(PeerPrefix, counterparty);
 
     /// <summary>
     /// Returns a channel's clearing account. For an incoming channel, the account holds unused prepayments (−). For an outgoing channel, it holds in-flight
     /// vouchers and amounts that the payee kept without reporting them (+).
     /// </summary>
-    public static Account Channel(ChannelId id) => Of("channel:", id.Value);
+    public static Account Channel(ChannelId id) => Create("channel:", id.Value);
 
     /// <summary>Returns the account for a session's spending (+).</summary>
-    public static Account Session(SessionId id) => Of("session:", id.Value);
+    public static Account Session(SessionId id) => Create("session:", id.Value);
 
     /// <summary>Returns the account for this peer's deposits in an escrow contract (+).</summary>
     /// <param name="chainId">The EIP-155 chain ID.</param>
     /// <param name="address">The 20-byte address of the escrow contract.</param>
-    public static Account Escrow(ulong chainId, ReadOnlySpan<byte> address) => Of("escrow:", AddressText(chainId, address));
+    public static Account Escrow(ulong chainId, ReadOnlySpan<byte> address) => Create("escrow:", FormatAddress(chainId, address));
 
     /// <summary>Returns the account for tokens that this peer's own activity moved into (+) and out of (−) its wallet.</summary>
     /// <param name="chainId">The EIP-155 chain ID.</param>
     /// <param name="token">The 20-byte address of the token contract.</param>
-    public static Account Wallet(ulong chainId, ReadOnlySpan<byte> token) => Of("wallet:", AddressText(chainId, token));
+    public static Account Wallet(ulong chainId, ReadOnlySpan<byte> token) => Create("wallet:", FormatAddress(chainId, token));
 
     /// <summary>Returns the wallet account for the chain's native currency (<c>WEI</c>). See <see cref="Wallet(ulong, ReadOnlySpan{byte})"/>.</summary>
-    public static Account Wallet(ulong chainId) => Of("wallet:", string.Create(CultureInfo.InvariantCulture, $"{chainId}:native"));
+    public static Account Wallet(ulong chainId) => Create("wallet:", string.Create(CultureInfo.InvariantCulture, $"{chainId}:native"));
 
     /// <summary>Returns the account for a chain's transaction fees (+), in <c>WEI</c>.</summary>
-    public static Account Gas(ulong chainId) => Of("gas:", chainId.ToString(CultureInfo.InvariantCulture));
+    public static Account Gas(ulong chainId) => Create("gas:", chainId.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Formats the ID of a counterparty that is identified only by its address: <c>eip155:{chainId}:{0x…}</c>.</summary>
-    public static string AddressOf(ulong chainId, ReadOnlySpan<byte> address) => "eip155:" + AddressText(chainId, address);
+    public static string FormatAccountId(ulong chainId, ReadOnlySpan<byte> address) => "eip155:" + FormatAddress(chainId, address);
 
     /// <inheritdoc/>
     public override string ToString() => Name;
 
-    private static Account Of(string prefix, string rest) =>
+    private static Account Create(string prefix, string rest) =>
         rest.Length is > 0 and <= MaxLength - 16
             ? new Account(prefix + rest)
             : throw new ArgumentException($"An account name must have a value after its prefix and be at most {MaxLength} characters long.", nameof(rest));
 
-    private static string AddressText(ulong chainId, ReadOnlySpan<byte> address) => string.Create(CultureInfo.InvariantCulture, $"{chainId}:{Hex.Encode(address)}");
+    private static string FormatAddress(ulong chainId, ReadOnlySpan<byte> address) => string.Create(CultureInfo.InvariantCulture, $"{chainId}:{Hex.Encode(address)}");
 }

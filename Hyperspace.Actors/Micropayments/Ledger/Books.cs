@@ -35,11 +35,11 @@ internal abstract record Book
     /// <summary>Serializes the book to JSON, with IDs and currencies as strings.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Json);
 
-    private sealed class TextConverter<T>(Func<T, string> textOf, Func<string, T> parse) : JsonConverter<T>
+    private sealed class TextConverter<T>(Func<T, string> format, Func<string, T> parse) : JsonConverter<T>
     {
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => parse(reader.GetString()!);
 
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteStringValue(textOf(value));
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteStringValue(format(value));
     }
 }
 

@@ -11,12 +11,12 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 internal static class ChargePostings
 {
     /// <summary>Returns the ID of the payment that an event refers to, or null if the event is not a charge event.</summary>
-    public static string? PaymentOf(object happened) =>
-        happened switch
+    public static string? GetPaymentId(object evt) =>
+        evt switch
         {
             ChargeEvents.Accepted e => e.Authorization.PaymentId,
             ChargeEvents.Served e => e.PaymentId,
-            ChargeEvents.GivenBack e => e.PaymentId,
+            ChargeEvents.Refunded e => e.PaymentId,
             ChargeEvents.Settled e => e.PaymentId,
             ChargeEvents.Failed e => e.PaymentId,
             ChargeEvents.Retried e => e.PaymentId,
@@ -26,15 +26,15 @@ internal static class ChargePostings
     /// <summary>
     /// Returns the posting for an event, or null if the event is inconsistent with the book. A payment can be marked as served after its book is closed.
     /// </summary>
-    public static Posting? Of(ChargeBook? book, object happened) =>
-        (book, happened) switch
+    public static Posting? FromEvent(ChargeBook? book, object evt) =>
+        (book, evt) switch
         {
-            (_, ChargeEvents.Accepted e) => Accepted(e),
+            (_, ChargeEvents.Accepted e) => PostAccepted(e),
             (_, ChargeEvents.Served) => new Posting(book),
             (not null, ChargeEvents.Failed or ChargeEvents.Retried) => new Posting(book),
-            (not null, ChargeEvents.GivenBack e) => new Posting(
+            (not null, ChargeEvents.Refunded e) => new Posting(
                 null,
-                Entry.Of(e.Reason, Entry.Move(LineKind.Charged, book.Currency, book.Micro, Account.Income, Account.Peer(book.Payer.Value)))
+                Entry.Create(e.Reason, Entry.Transfer(LineKind.Charged, book.Currency, book.Micro, Account.Income, Account.Peer(book.Payer.Value)))
             )
             {
                 Tool = book.Tool,
@@ -42,9 +42,9 @@ internal static class ChargePostings
             },
             (not null, ChargeEvents.Settled e) => new Posting(
                 null,
-                Entry.Of(
+                Entry.Create(
                     e.TransactionHash,
-                    Entry.Move(
+                    Entry.Transfer(
                         LineKind.Settled,
                         book.Currency,
                         book.Micro,
@@ -56,10 +56,10 @@ internal static class ChargePostings
             _ => null,
         };
 
-    private static Posting Accepted(ChargeEvents.Accepted e)
+    private static Posting PostAccepted(ChargeEvents.Accepted e)
     {
         var authorization = e.Authorization;
-        var payer = Account.AddressOf(authorization.ChainId, Hex.Parse(authorization.From));
+        var payer = Account.FormatAccountId(authorization.ChainId, Hex.Parse(authorization.From));
         return new Posting(
             new ChargeBook(
                 new PayerId(payer),
@@ -69,9 +69,9 @@ internal static class ChargePostings
                 authorization.Value.MicroUnits,
                 e.Tool
             ),
-            Entry.Of(
+            Entry.Create(
                 authorization.Nonce,
-                Entry.Move(LineKind.Charged, authorization.Value.Currency, authorization.Value.MicroUnits, Account.Peer(payer), Account.Income)
+                Entry.Transfer(LineKind.Charged, authorization.Value.Currency, authorization.Value.MicroUnits, Account.Peer(payer), Account.Income)
             )
         )
         {

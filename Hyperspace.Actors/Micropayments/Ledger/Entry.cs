@@ -37,7 +37,7 @@ internal sealed class Entry
     public const int MaxLines = 16;
 
     /// <summary>The maximum length of a memo, in characters. Longer memos are truncated.</summary>
-    public const int MaxMemo = 256;
+    public const int MaxMemoLength = 256;
 
     private Entry(string memo, IReadOnlyList<EntryLine> lines) => (Memo, Lines) = (memo, lines);
 
@@ -52,24 +52,24 @@ internal sealed class Entry
 
     /// <summary>Creates an entry from the nonzero lines, preserving their order. Returns null if all lines are zero.</summary>
     /// <exception cref="InvalidOperationException">The lines do not balance, or there are too many lines.</exception>
-    public static Entry? Of(string memo, params IReadOnlyList<EntryLine> lines)
+    public static Entry? Create(string memo, params IReadOnlyList<EntryLine> lines)
     {
-        var kept = lines.Where(line => line.Amount != 0).ToList();
+        var nonZero = lines.Where(line => line.Amount != 0).ToList();
         var sums = new Dictionary<Currency, Int128>(1);
-        foreach (var line in kept)
+        foreach (var line in nonZero)
         {
             sums[line.Currency] = checked(sums.GetValueOrDefault(line.Currency) + line.Amount);
         }
 
-        if (kept.Count > MaxLines || sums.Values.Any(sum => sum != 0))
+        if (nonZero.Count > MaxLines || sums.Values.Any(sum => sum != 0))
         {
-            throw new InvalidOperationException($"An entry must have at most {MaxLines} lines that sum to zero in each currency: {string.Join("; ", kept)}.");
+            throw new InvalidOperationException($"An entry must have at most {MaxLines} lines that sum to zero in each currency: {string.Join("; ", nonZero)}.");
         }
 
-        return kept.Count == 0 ? null : new Entry(memo.Length <= MaxMemo ? memo : memo[..MaxMemo], kept);
+        return nonZero.Count == 0 ? null : new Entry(memo.Length <= MaxMemoLength ? memo : memo[..MaxMemoLength], nonZero);
     }
 
     /// <summary>Returns two lines that debit one account and credit another. A negative amount reverses the direction.</summary>
-    public static IReadOnlyList<EntryLine> Move(LineKind kind, Currency currency, Int128 amount, Account debit, Account credit) =>
+    public static IReadOnlyList<EntryLine> Transfer(LineKind kind, Currency currency, Int128 amount, Account debit, Account credit) =>
         [new(kind, debit, currency, amount), new(kind, credit, currency, -amount)];
 }

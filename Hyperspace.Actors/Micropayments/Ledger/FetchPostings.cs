@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 internal static class FetchPostings
 {
     /// <summary>Returns the posting for a new authorization, or null if its currency or payee is invalid.</summary>
-    public static Posting? Of(FetchEvents.Authorized e)
+    public static Posting? FromEvent(FetchEvents.Authorized e)
     {
         if (!Currency.TryParse(e.Currency, out var currency) || e.Payee.Length == 0)
         {
@@ -19,7 +19,7 @@ internal static class FetchPostings
         }
 
         var book = new FetchBook(
-            e.Wire == PaymentOffer.Stripe ? "stripe:" + Encoding.UTF8.GetString(e.Payee) : Account.AddressOf(e.ChainId, e.Payee),
+            e.Wire == PaymentOffer.Stripe ? "stripe:" + Encoding.UTF8.GetString(e.Payee) : Account.FormatAccountId(e.ChainId, e.Payee),
             e.ChainId,
             Convert.ToHexStringLower(e.Token),
             currency.Value,
@@ -27,23 +27,23 @@ internal static class FetchPostings
             e.SessionId,
             e.Resource
         );
-        return new Posting(book, Entry.Of(e.Resource, Entry.Move(LineKind.Charged, currency.Value, e.Micro, SpentBy(book), Account.Peer(book.Payee))));
+        return new Posting(book, Entry.Create(e.Resource, Entry.Transfer(LineKind.Charged, currency.Value, e.Micro, GetExpenseAccount(book), Account.Peer(book.Payee))));
     }
 
     /// <summary>Returns the posting for a later event of an authorization, or null if the event is unexpected.</summary>
-    public static Posting? Of(FetchBook book, object happened) =>
-        happened switch
+    public static Posting? FromEvent(FetchBook book, object evt) =>
+        evt switch
         {
             FetchEvents.Minted or FetchEvents.Refused => new Posting(book),
-            FetchEvents.Paid => new Posting(null, Entry.Of(book.Resource, Move(book, LineKind.Settled, PaidFrom(book)))),
-            FetchEvents.Unused => new Posting(null, Entry.Of(book.Resource, Move(book, LineKind.Charged, SpentBy(book)))),
+            FetchEvents.Paid => new Posting(null, Entry.Create(book.Resource, DebitPayee(book, LineKind.Settled, GetFundingAccount(book)))),
+            FetchEvents.Unused => new Posting(null, Entry.Create(book.Resource, DebitPayee(book, LineKind.Charged, GetExpenseAccount(book)))),
             _ => null,
         };
 
-    private static Account PaidFrom(FetchBook book) => book.Token.Length > 0 ? Account.Wallet(book.ChainId, Convert.FromHexString(book.Token)) : Account.Card;
+    private static Account GetFundingAccount(FetchBook book) => book.Token.Length > 0 ? Account.Wallet(book.ChainId, Convert.FromHexString(book.Token)) : Account.Card;
 
-    private static Account SpentBy(FetchBook book) => book.SessionId.Value.Length > 0 ? Account.Session(book.SessionId) : Account.Expense;
+    private static Account GetExpenseAccount(FetchBook book) => book.SessionId.Value.Length > 0 ? Account.Session(book.SessionId) : Account.Expense;
 
-    private static IReadOnlyList<EntryLine> Move(FetchBook book, LineKind kind, Account credit) =>
-        Entry.Move(kind, book.Currency, book.Micro, Account.Peer(book.Payee), credit);
+    private static IReadOnlyList<EntryLine> DebitPayee(FetchBook book, LineKind kind, Account credit) =>
+        Entry.Transfer(kind, book.Currency, book.Micro, Account.Peer(book.Payee), credit);
 }

@@ -26,7 +26,7 @@ internal sealed class IncomeTable(LedgerFile file)
                 INSERT INTO income VALUES ($0, $1, $2, $3, $4, $5)
                 ON CONFLICT (day, tool, buyer, currency) DO UPDATE SET calls = calls + excluded.calls, micro = micro + excluded.micro
                 """,
-                DayOf(time),
+                ToUnixDay(time),
                 posting.Tool ?? "",
                 buyer[Account.PeerPrefix.Length..],
                 line.Currency.Code,
@@ -48,19 +48,19 @@ internal sealed class IncomeTable(LedgerFile file)
             IncomeBy.Buyer => ("buyer", "micro DESC, name"),
             _ => ("day", "name DESC"),
         };
-        using var command = file.Command(
+        using var command = file.CreateCommand(
             $"""
             SELECT {column} AS name, currency, sum(micro) AS micro, sum(calls) FROM income WHERE day >= $since
             GROUP BY name, currency ORDER BY {order}, currency LIMIT $limit
             """,
-            ("$since", since is { } first ? DayOf(first) : long.MinValue),
+            ("$since", since is { } first ? ToUnixDay(first) : long.MinValue),
             ("$limit", limit)
         );
         using var reader = command.ExecuteReader();
         var sums = new List<IncomeSum>();
         while (reader.Read())
         {
-            var name = by == IncomeBy.Day ? Text(reader.GetInt64(0)) : reader.GetString(0);
+            var name = by == IncomeBy.Day ? FormatDay(reader.GetInt64(0)) : reader.GetString(0);
             sums.Add(
                 new IncomeSum(
                     name.Length > 0 ? name : null,
@@ -73,7 +73,7 @@ internal sealed class IncomeTable(LedgerFile file)
         return new LedgerIncome(sums);
     }
 
-    private static long DayOf(DateTimeOffset time) => time.ToUnixTimeSeconds() / DaySeconds;
+    private static long ToUnixDay(DateTimeOffset time) => time.ToUnixTimeSeconds() / DaySeconds;
 
-    private static string Text(long day) => DateTimeOffset.FromUnixTimeSeconds(day * DaySeconds).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+    private static string FormatDay(long day) => DateTimeOffset.FromUnixTimeSeconds(day * DaySeconds).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
 }

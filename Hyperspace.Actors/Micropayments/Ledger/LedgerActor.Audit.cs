@@ -13,7 +13,7 @@ internal sealed partial class LedgerActor
     private static readonly TimeSpan ChannelsTimeout = TimeSpan.FromMinutes(2);
     private bool _auditing;
 
-    private Refusal? BeginAudit(OpenLedger ledger, LedgerCommands.Audit audit)
+    private Refusal? BeginAudit(LedgerStore ledger, LedgerCommands.Audit audit)
     {
         if (_auditing)
         {
@@ -21,14 +21,14 @@ internal sealed partial class LedgerActor
         }
 
         _auditing = true;
-        var (before, replyTo) = (ledger.Queries.Channels(), _replyTo);
+        var (before, replyTo) = (ledger.Queries.GetChannelBooks(), _replyTo);
         _registry
             .Get<ActorKeys.Channels>()
             .Ask<object>(new GetChannelTotals(), ChannelsTimeout, _stopping.Token)
             .PipeTo(
                 Self,
-                success: answer => new ChannelsAnswered(audit, replyTo, before, answer),
-                failure: e => new ChannelsAnswered(
+                success: reply => new ChannelTotalsReceived(audit, replyTo, before, reply),
+                failure: e => new ChannelTotalsReceived(
                     audit,
                     replyTo,
                     before,
@@ -38,12 +38,12 @@ internal sealed partial class LedgerActor
         return null;
     }
 
-    private void GoOnWithAudit(ChannelsAnswered answered)
+    private void ContinueAudit(ChannelTotalsReceived received)
     {
-        if (answered.Answer is not ChannelTotals totals)
+        if (received.Reply is not ChannelTotals totals)
         {
             _auditing = false;
-            answered.ReplyTo.Tell(answered.Answer);
+            received.ReplyTo.Tell(received.Reply);
             return;
         }
 
@@ -51,25 +51,25 @@ internal sealed partial class LedgerActor
         {
             // The ledger must include every event that the channels' replies reflect. The projection was current a moment ago, so this loop is short.
             _ledger ??= Open();
-            while (_ledger.Projection.Step() == LedgerProjection.PageSize) { }
+            while (_ledger.Projection.ProjectPage() == LedgerProjection.PageSize) { }
         }
         catch (DbException e)
         {
             _auditing = false;
-            answered.ReplyTo.Tell(Unusable(e));
+            received.ReplyTo.Tell(ToStorageRefusal(e));
             return;
         }
 
-        var (account, stopping) = (answered.Audit.Account, _stopping.Token);
+        var (account, stopping) = (received.Audit.Account, _stopping.Token);
         var auditor = new LedgerAuditor(_services.Options);
-        var running = Task.Run(() => auditor.Run(account, new ChannelStatements(answered.Before, totals), stopping), stopping);
-        running.PipeTo(answered.ReplyTo, Self, failure: e =>
-            e is DbException or IOException ? Unusable(e) : new Refusal(ErrorCodes.Internal, $"The audit failed: {e.Message}")
+        var running = Task.Run(() => auditor.Run(account, new ChannelStatements(received.Before, totals), stopping), stopping);
+        running.PipeTo(received.ReplyTo, Self, failure: e =>
+            e is DbException or IOException ? ToStorageRefusal(e) : new Refusal(ErrorCodes.Internal, $"The audit failed: {e.Message}")
         );
         running.ContinueWith(_ => new AuditEnded(), TaskScheduler.Default).PipeTo(Self);
     }
 
-    private sealed record ChannelsAnswered(LedgerCommands.Audit Audit, IActorRef ReplyTo, IReadOnlyDictionary<string, Book> Before, object Answer);
+    private sealed record ChannelTotalsReceived(LedgerCommands.Audit Audit, IActorRef ReplyTo, IReadOnlyDictionary<string, Book> Before, object Reply);
 
     private sealed record AuditEnded;
 }

@@ -15,47 +15,47 @@ internal sealed partial class LedgerActor
     /// <summary>
     /// Closes the oldest round that is due, or the current round on explicit request. Later rounds are closed after the ledger has projected this one.
     /// </summary>
-    private object? Close(OpenLedger ledger, LedgerCommands.CloseRound? asked)
+    private object? CloseNextRound(LedgerStore ledger, LedgerCommands.CloseRound? request)
     {
         if (_closing)
         {
             // Requeue the request until the round that is closing has been persisted.
-            Self.Tell(asked is null ? Tick.Instance : asked, _replyTo);
+            Self.Tell(request is null ? Tick.Instance : request, _replyTo);
             return null;
         }
 
         var (period, now) = (_services.Options.SettlementPeriod, _services.Time.GetUtcNow());
-        var start = ledger.Queries.FirstAfter(_state.Through) is { } first ? _state.StartOf(first, period) : long.MaxValue;
+        var start = ledger.Queries.GetFirstPaymentTimeAfter(_state.Through) is { } first ? _state.GetRoundStart(first, period) : long.MaxValue;
         var isOver = start != long.MaxValue && RoundState.IsDue(start, now, period, early: false);
-        if (!isOver && (asked is null || start == long.MaxValue || !RoundState.IsDue(start, now, period, early: true)))
+        if (!isOver && (request is null || start == long.MaxValue || !RoundState.IsDue(start, now, period, early: true)))
         {
             Publish();
-            return asked is null
+            return request is null
                 ? null
                 : new Refusal(
                     ErrorCodes.Conflict,
                     start == long.MaxValue
                         ? "There is nothing to close: no channel payments have been made since the last round."
-                        : $"The current round is already closed. Later payments belong to round {RoundState.NameOf(start)}, which can be closed "
+                        : $"The current round is already closed. Later payments belong to round {RoundState.FormatName(start)}, which can be closed "
                             + $"after it starts."
                 );
         }
 
-        var through = isOver ? ledger.Queries.LastBefore(_state.Through, start + (long)period.TotalMilliseconds) : ledger.Position.Ordering;
-        var closed = new LedgerEvents.RoundClosed(start, through, ledger.Queries.Round(_state.Through, through, ledger.Queries.PositionOf));
+        var through = isOver ? ledger.Queries.GetLastOrderingBefore(_state.Through, start + (long)period.TotalMilliseconds) : ledger.Position.Ordering;
+        var closed = new LedgerEvents.RoundClosed(start, through, ledger.Queries.ComputeRound(_state.Through, through, ledger.Queries.GetNetPosition));
         var (replyTo, self) = (_replyTo, Self);
         _closing = true;
-        Record(closed, replyTo, () =>
+        PersistEvent(closed, replyTo, () =>
         {
             _closing = false;
             FaultPoints.Hit("ledger.round-closed");
             if (isOver)
             {
-                self.Tell(asked is null ? Tick.Instance : asked, replyTo);
+                self.Tell(request is null ? Tick.Instance : request, replyTo);
             }
             else
             {
-                replyTo.Tell(SettlementTable.View(_services.Identity.PeerId.ToString(), closed, published: false));
+                replyTo.Tell(SettlementTable.ToView(_services.Identity.PeerId.ToString(), closed, published: false));
             }
 
             Publish();
@@ -74,7 +74,7 @@ internal sealed partial class LedgerActor
         var messages = SettlementRecords
             .Seal(_services.Identity, round, _services.Clock)
             .SelectMany(part =>
-                new[] { Topics.SettlementsFor(RoundState.NameOf(round.StartMs)), Topics.Settlements }.Select(topic => new GossipCommands.Publish(
+                new[] { Topics.SettlementsFor(RoundState.FormatName(round.StartMs)), Topics.Settlements }.Select(topic => new GossipCommands.Publish(
                     topic,
                     part.Bytes.ToArray()
                 ))
@@ -97,18 +97,18 @@ internal sealed partial class LedgerActor
         return null;
     }
 
-    private void Published(PublishEnded ended)
+    private void OnPublishEnded(PublishEnded ended)
     {
         if (ended.Failure is not null)
         {
             // The next tick retries.
             _publishing = false;
-            Log.Warning("Failed to publish the settlements of round {0}; will retry: {1}", RoundState.NameOf(ended.StartMs), ended.Failure);
+            Log.Warning("Failed to publish the settlements of round {0}; will retry: {1}", RoundState.FormatName(ended.StartMs), ended.Failure);
             return;
         }
 
         FaultPoints.Hit("ledger.round-published");
-        Record(new LedgerEvents.RoundPublished(ended.StartMs), ActorRefs.Nobody, () =>
+        PersistEvent(new LedgerEvents.RoundPublished(ended.StartMs), ActorRefs.Nobody, () =>
         {
             _publishing = false;
             Publish();
@@ -118,14 +118,14 @@ internal sealed partial class LedgerActor
     private void OnGossip(GossipBatch batch)
     {
         // Gossip can fill only half of the queue, so that it cannot crowd out local queries.
-        if (_waiting.Count >= MaxWaiting / 2)
+        if (_waiting.Count >= MaxQueuedQueries / 2)
         {
             Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"The ledger is busy: {_waiting.Count} queries are already queued."));
             return;
         }
 
         var now = _services.Time.GetUtcNow();
-        var heard = batch
+        var received = batch
             .Messages.Select(message => SettlementRecords.Topic.RecordOf(message, now))
             .OfType<ReceivedSettlement>()
             .Where(h => h.Author != _services.Identity.PeerId.ToString())
@@ -133,10 +133,10 @@ internal sealed partial class LedgerActor
         WhenCaughtUp(
             ledger =>
             {
-                heard.ForEach(ledger.Settlements.Keep);
+                received.ForEach(ledger.Settlements.Store);
 
                 // Acknowledge only after saving, because the sender treats acknowledged settlements as stored.
-                ledger.SaveAsync().PipeTo(_replyTo, success: () => Akka.Done.Instance, failure: Unusable);
+                ledger.SaveAsync().PipeTo(_replyTo, success: () => Akka.Done.Instance, failure: ToStorageRefusal);
                 return null;
             },
             Sender

@@ -27,16 +27,16 @@ internal sealed partial class LedgerActor : JournaledActor
     public const string EntityId = "ledger";
 
     /// <summary>The maximum number of queries that can be queued while the ledger catches up with the journal.</summary>
-    public const int MaxWaiting = 256;
+    public const int MaxQueuedQueries = 256;
 
     private const int SnapshotEvery = 100;
-    private static readonly TimeSpan TickEvery = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(5);
     private readonly LedgerServices _services;
     private readonly IReadOnlyActorRegistry _registry;
-    private readonly Queue<(Func<OpenLedger, object?> Answer, IActorRef ReplyTo)> _waiting = new();
+    private readonly Queue<(Func<LedgerStore, object?> Answer, IActorRef ReplyTo)> _waiting = new();
     private readonly CancellationTokenSource _stopping = new();
     private RoundState _state = new();
-    private OpenLedger? _ledger;
+    private LedgerStore? _ledger;
     private ITimer? _timer;
     private IActorRef _replyTo = ActorRefs.Nobody;
     private bool _stepping;
@@ -50,26 +50,26 @@ internal sealed partial class LedgerActor : JournaledActor
         Recover<SnapshotOffer>(offer => _state = ((RoundSnapshot)offer.Snapshot).State);
         Recover<LedgerEvents.RoundClosed>(e => _state = _state.Apply(e));
         Recover<LedgerEvents.RoundPublished>(e => _state = _state.Apply(e));
-        Recover<RecoveryCompleted>(_ => Begin());
+        Recover<RecoveryCompleted>(_ => StartTimer());
 
         Command<LedgerCommands.Start>(_ => { });
-        Command<LedgerCommands.GetBalances>(m => WhenCaughtUp(ledger => LedgerAnswers.Of(ledger.Queries, m)));
-        Command<LedgerCommands.GetStatement>(m => WhenCaughtUp(ledger => LedgerAnswers.Of(ledger.Queries, m)));
-        Command<LedgerCommands.GetIncome>(m => WhenCaughtUp(ledger => LedgerAnswers.Of(ledger.Income, m)));
-        Command<LedgerCommands.GetSettlements>(m => WhenCaughtUp(ledger => LedgerAnswers.Of(ledger.Settlements, m)));
+        Command<LedgerCommands.GetBalances>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
+        Command<LedgerCommands.GetStatement>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
+        Command<LedgerCommands.GetIncome>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Income, m)));
+        Command<LedgerCommands.GetSettlements>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Settlements, m)));
         Command<LedgerCommands.Audit>(m => WhenCaughtUp(ledger => BeginAudit(ledger, m)));
-        Command<LedgerCommands.CloseRound>(m => WhenCaughtUp(ledger => Close(ledger, m)));
-        Command<ChannelsAnswered>(GoOnWithAudit);
+        Command<LedgerCommands.CloseRound>(m => WhenCaughtUp(ledger => CloseNextRound(ledger, m)));
+        Command<ChannelTotalsReceived>(ContinueAudit);
         Command<AuditEnded>(_ => _auditing = false);
         Command<Tick>(_ =>
         {
             if (!_stepping)
             {
-                WhenCaughtUp(ledger => Close(ledger, asked: null), ActorRefs.Nobody);
+                WhenCaughtUp(ledger => CloseNextRound(ledger, request: null), ActorRefs.Nobody);
             }
         });
-        Command<Step>(_ => TakeStep());
-        Command<PublishEnded>(Published);
+        Command<Step>(_ => ProjectNextPage());
+        Command<PublishEnded>(OnPublishEnded);
         Command<GossipBatch>(OnGossip);
         Command<StopEntity>(_ => Context.Stop(Self));
     }
@@ -92,21 +92,21 @@ internal sealed partial class LedgerActor : JournaledActor
         (_closing, _publishing) = (false, false);
     }
 
-    private void Begin()
+    private void StartTimer()
     {
         var self = Self;
-        _timer = _services.Time.CreateTimer(_ => self.Tell(Tick.Instance), null, TimeSpan.Zero, TickEvery);
+        _timer = _services.Time.CreateTimer(_ => self.Tell(Tick.Instance), null, TimeSpan.Zero, TickInterval);
     }
 
-    private void WhenCaughtUp(Func<OpenLedger, object?> answer, IActorRef? replyTo = null)
+    private void WhenCaughtUp(Func<LedgerStore, object?> handler, IActorRef? replyTo = null)
     {
-        if (_waiting.Count >= MaxWaiting)
+        if (_waiting.Count >= MaxQueuedQueries)
         {
-            (replyTo ?? Sender).Tell(new Refusal(ErrorCodes.RateLimited, $"The ledger is busy: {MaxWaiting} queries are already queued. Try again later."));
+            (replyTo ?? Sender).Tell(new Refusal(ErrorCodes.RateLimited, $"The ledger is busy: {MaxQueuedQueries} queries are already queued. Try again later."));
             return;
         }
 
-        _waiting.Enqueue((answer, replyTo ?? Sender));
+        _waiting.Enqueue((handler, replyTo ?? Sender));
         if (!_stepping)
         {
             _stepping = true;
@@ -118,12 +118,12 @@ internal sealed partial class LedgerActor : JournaledActor
     /// Projects one page of the journal, so that other messages can be handled between pages. After the last page, answers the queries that were already
     /// queued.
     /// </summary>
-    private void TakeStep()
+    private void ProjectNextPage()
     {
         try
         {
             var ledger = _ledger ?? Open();
-            if (ledger.Projection.Step() == LedgerProjection.PageSize)
+            if (ledger.Projection.ProjectPage() == LedgerProjection.PageSize)
             {
                 Self.Tell(Step.Instance);
                 return;
@@ -133,8 +133,8 @@ internal sealed partial class LedgerActor : JournaledActor
             for (var count = _waiting.Count; count > 0; count--)
             {
                 // Dequeue only after the handler succeeds, so that a failed query is rejected along with the others.
-                (var answer, _replyTo) = _waiting.Peek();
-                if (answer(ledger) is { } reply)
+                (var handler, _replyTo) = _waiting.Peek();
+                if (handler(ledger) is { } reply)
                 {
                     _replyTo.Tell(reply);
                 }
@@ -148,33 +148,33 @@ internal sealed partial class LedgerActor : JournaledActor
             _stepping = false;
             _ledger?.Dispose();
             _ledger = null;
-            RefuseWaiting(Unusable(e));
+            RefuseWaiting(ToStorageRefusal(e));
         }
     }
 
-    private static Refusal Unusable(Exception e) =>
+    private static Refusal ToStorageRefusal(Exception e) =>
         new(
             ErrorCodes.Internal,
             $"Cannot access {LedgerFile.FileName} or the payments journal: {e.Message} No funds are affected. "
                 + $"Check the disk that holds the data directory, then try again."
         );
 
-    private void Record(object happened, IActorRef replyTo, Action then) => PersistFor(replyTo, happened, e =>
+    private void PersistEvent(object evt, IActorRef replyTo, Action then) => PersistFor(replyTo, evt, e =>
         {
             _state = _state.Apply(e);
             SaveSnapshotEvery(SnapshotEvery, () => new RoundSnapshot(_state));
             then();
         });
 
-    private OpenLedger Open()
+    private LedgerStore Open()
     {
-        var ledger = _ledger = OpenLedger.Open(_services.Options, _services.Identity.PeerId.ToString(), out var replaced);
+        var ledger = _ledger = LedgerStore.Open(_services.Options, _services.Identity.PeerId.ToString(), out var replaced);
         if (replaced is not null)
         {
             Log.Warning("Discarded {0} because {1}; rebuilding it from the payments journal", LedgerFile.FileName, replaced);
         }
 
-        ledger.Share(LedgerFile.Shared.WriterFor(_services.Options, Log));
+        ledger.EnableReplication(LedgerFile.Shared.WriterFor(_services.Options, Log));
         return ledger;
     }
 

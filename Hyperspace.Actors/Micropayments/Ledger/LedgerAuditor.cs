@@ -53,34 +53,34 @@ internal sealed class LedgerAuditor(PeerOptions options)
         try
         {
             using var ledger = LedgerFile.OpenToRead(Path.Combine(options.DataDirectory, LedgerFile.FileName));
-            using var again = LedgerFile.Open(path, out _);
+            using var rebuilt = LedgerFile.Open(path, out _);
             using var journal = JournalAccess.Read(options, Journals.Payments);
 
             // The transaction reads a consistent snapshot while the ledger continues to be updated.
-            using var moment = ledger.Connection.BeginTransaction(deferred: true);
-            var position = ledger.Position();
-            var projection = new LedgerProjection(journal, again);
-            while (projection.Step(last: position.Ordering) > 0)
+            using var snapshot = ledger.Connection.BeginTransaction(deferred: true);
+            var position = ledger.GetPosition();
+            var projection = new LedgerProjection(journal, rebuilt);
+            while (projection.ProjectPage(last: position.Ordering) > 0)
             {
                 cancellationToken.ThrowIfCancellationRequested();
             }
 
-            if (again.Position() != position)
+            if (rebuilt.GetPosition() != position)
             {
-                Differ($"The ledger is at {position}, but replaying the journal ends at {again.Position()}.");
+                AddDifference($"The ledger is at {position}, but replaying the journal ends at {rebuilt.GetPosition()}.");
             }
 
-            foreach (var (table, columns, key, named) in Tables)
+            foreach (var (table, columns, key, accountColumn) in Tables)
             {
-                Compare(ledger, again, table, columns, key, named, account, cancellationToken);
+                Compare(ledger, rebuilt, table, columns, key, accountColumn, account, cancellationToken);
             }
 
-            var queries = new LedgerQueries(again);
-            Gaps(again);
-            Sums(ledger, cancellationToken);
-            Rounds(again, queries);
-            Channels(queries, statements, account);
-            var skipped = queries.Skipped();
+            var queries = new LedgerQueries(rebuilt);
+            CheckGaps(rebuilt);
+            CheckTrialBalance(ledger, cancellationToken);
+            CheckRounds(rebuilt, queries);
+            CheckChannels(queries, statements, account);
+            var skipped = queries.GetSkippedEvents();
             return new LedgerAudit(_differences.Count == 0 && skipped.Count == 0, position.Events, position.Entries, _compared, _busy, skipped, _differences);
         }
         finally
@@ -91,24 +91,24 @@ internal sealed class LedgerAuditor(PeerOptions options)
 
     private void Compare(
         LedgerFile ledger,
-        LedgerFile again,
+        LedgerFile rebuilt,
         string table,
         string columns,
         int keyColumns,
-        string? named,
+        string? accountColumn,
         string? account,
         CancellationToken cancellationToken
     )
     {
-        if (account is not null && named is null)
+        if (account is not null && accountColumn is null)
         {
             return;
         }
 
         var keys = string.Join(", ", columns.Split(", ").Take(keyColumns));
-        var where = account is null ? "" : $"WHERE {named} = $account";
-        using var left = Rows(ledger, columns, table, where, keys, account).GetEnumerator();
-        using var right = Rows(again, columns, table, where, keys, account).GetEnumerator();
+        var where = account is null ? "" : $"WHERE {accountColumn} = $account";
+        using var left = ReadRows(ledger, columns, table, where, keys, account).GetEnumerator();
+        using var right = ReadRows(rebuilt, columns, table, where, keys, account).GetEnumerator();
         var (hasLeft, hasRight) = (left.MoveNext(), right.MoveNext());
         while ((hasLeft || hasRight) && _differences.Count < MaxDifferences)
         {
@@ -119,24 +119,24 @@ internal sealed class LedgerAuditor(PeerOptions options)
                 : CompareKeys(left.Current, right.Current, keyColumns);
             if (order < 0)
             {
-                Differ($"{table}: the ledger has row ({Text(left.Current)}), which the journal does not produce.");
+                AddDifference($"{table}: the ledger has row ({FormatRow(left.Current)}), which the journal does not produce.");
             }
             else if (order > 0)
             {
-                Differ($"{table}: the ledger is missing row ({Text(right.Current)}).");
+                AddDifference($"{table}: the ledger is missing row ({FormatRow(right.Current)}).");
             }
             else if (!left.Current.AsSpan().SequenceEqual(right.Current))
             {
-                Differ($"{table}: the ledger has row ({Text(left.Current)}), but the journal produces ({Text(right.Current)}).");
+                AddDifference($"{table}: the ledger has row ({FormatRow(left.Current)}), but the journal produces ({FormatRow(right.Current)}).");
             }
 
             (hasLeft, hasRight) = (order <= 0 ? left.MoveNext() : hasLeft, order >= 0 ? right.MoveNext() : hasRight);
         }
     }
 
-    private static IEnumerable<object[]> Rows(LedgerFile file, string columns, string table, string where, string keys, string? account)
+    private static IEnumerable<object[]> ReadRows(LedgerFile file, string columns, string table, string where, string keys, string? account)
     {
-        using var command = file.Command($"SELECT {columns} FROM {table} {where} ORDER BY {keys}", account is null ? [] : [("$account", account)]);
+        using var command = file.CreateCommand($"SELECT {columns} FROM {table} {where} ORDER BY {keys}", account is null ? [] : [("$account", account)]);
         using var reader = command.ExecuteReader();
         while (reader.Read())
         {
@@ -160,41 +160,41 @@ internal sealed class LedgerAuditor(PeerOptions options)
         return 0;
     }
 
-    private void Gaps(LedgerFile again)
+    private void CheckGaps(LedgerFile rebuilt)
     {
-        foreach (var row in Rows(again, "id, sequence_nr", "gaps", "", "id", null))
+        foreach (var row in ReadRows(rebuilt, "id, sequence_nr", "gaps", "", "id", null))
         {
-            Differ($"The journal is missing event {row[1]} of {row[0]}.");
+            AddDifference($"The journal is missing event {row[1]} of {row[0]}.");
         }
     }
 
-    private void Sums(LedgerFile ledger, CancellationToken cancellationToken)
+    private void CheckTrialBalance(LedgerFile ledger, CancellationToken cancellationToken)
     {
         var sums = new SortedDictionary<string, Int128>(StringComparer.Ordinal);
-        foreach (var row in Rows(ledger, "currency, amount", "lines", "", "id", null))
+        foreach (var row in ReadRows(ledger, "currency, amount", "lines", "", "id", null))
         {
             cancellationToken.ThrowIfCancellationRequested();
             var currency = (string)row[0];
-            sums[currency] = sums.GetValueOrDefault(currency) + LedgerPage.Parse((string)row[1]);
+            sums[currency] = sums.GetValueOrDefault(currency) + LedgerPage.ParseAmount((string)row[1]);
         }
 
         foreach (var (currency, sum) in sums.Where(s => s.Value != 0))
         {
-            Differ($"The lines in {currency} sum to {LedgerPage.Text(sum)} instead of zero.");
+            AddDifference($"The lines in {currency} sum to {LedgerPage.FormatAmount(sum)} instead of zero.");
         }
     }
 
-    private void Rounds(LedgerFile again, LedgerQueries queries)
+    private void CheckRounds(LedgerFile rebuilt, LedgerQueries queries)
     {
         var through = 0L;
         var positions = new Dictionary<(string, string), long>();
-        foreach (var row in Rows(again, "start_ms, event", "rounds", "", "start_ms", null))
+        foreach (var row in ReadRows(rebuilt, "start_ms, event", "rounds", "", "start_ms", null))
         {
-            var closed = LedgerJournal.Closed((byte[])row[1]);
-            var lines = queries.Round(through, closed.Through, (who, currency) => positions.GetValueOrDefault((who, currency)));
+            var closed = LedgerJournal.ParseRoundClosed((byte[])row[1]);
+            var lines = queries.ComputeRound(through, closed.Through, (counterparty, currency) => positions.GetValueOrDefault((counterparty, currency)));
             if (!lines.SequenceEqual(closed.Lines))
             {
-                Differ($"Round {RoundState.NameOf(closed.StartMs)} was closed with net amounts that do not match the journal.");
+                AddDifference($"Round {RoundState.FormatName(closed.StartMs)} was closed with net amounts that do not match the journal.");
             }
 
             through = closed.Through;
@@ -208,10 +208,10 @@ internal sealed class LedgerAuditor(PeerOptions options)
     /// <summary>
     /// Compares each channel's reported totals with the ledger. A channel whose totals changed during the audit is counted as busy and skipped.
     /// </summary>
-    private void Channels(LedgerQueries queries, ChannelStatements statements, string? account)
+    private void CheckChannels(LedgerQueries queries, ChannelStatements statements, string? account)
     {
-        var after = queries.Channels();
-        var views = ChannelFigures.Of(statements.Totals);
+        var after = queries.GetChannelBooks();
+        var views = ChannelFigures.From(statements.Totals);
         foreach (
             var id in after
                 .Keys.Union(statements.Before.Keys)
@@ -219,35 +219,35 @@ internal sealed class LedgerAuditor(PeerOptions options)
                 .Where(id => account is null || account == "channel:" + id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..])
         )
         {
-            var (ledgers, own) = (ChannelFigures.Of(after.GetValueOrDefault(id)), views.GetValueOrDefault(id));
-            if (ledgers != ChannelFigures.Of(statements.Before.GetValueOrDefault(id)))
+            var (ledgerFigures, channelFigures) = (ChannelFigures.From(after.GetValueOrDefault(id)), views.GetValueOrDefault(id));
+            if (ledgerFigures != ChannelFigures.From(statements.Before.GetValueOrDefault(id)))
             {
                 _busy++;
                 continue;
             }
 
             _compared++;
-            if (ledgers != own)
+            if (ledgerFigures != channelFigures)
             {
-                Differ($"Channel {id} does not match: the ledger has {ledgers?.ToString() ?? "nothing"}, but the channel reports "
-                    + $"{own?.ToString() ?? "nothing"}.");
+                AddDifference($"Channel {id} does not match: the ledger has {ledgerFigures?.ToString() ?? "nothing"}, but the channel reports "
+                    + $"{channelFigures?.ToString() ?? "nothing"}.");
             }
         }
 
         var expected = after
-            .Values.GroupBy(ChannelFigures.AccountOf)
-            .ToDictionary(g => g.Key, g => g.Aggregate((Int128)0, (sum, book) => sum + ChannelFigures.BalanceOf(book)));
+            .Values.GroupBy(ChannelFigures.GetAccount)
+            .ToDictionary(g => g.Key, g => g.Aggregate((Int128)0, (sum, book) => sum + ChannelFigures.GetExpectedBalance(book)));
         foreach (var (name, sum) in expected.Where(e => account is null || e.Key.Name == account))
         {
-            var balance = queries.Of(name.Name) is [var one] ? one.Balance.Units : "0";
-            if (balance != LedgerPage.Text(sum))
+            var balance = queries.GetAccountBalances(name.Name) is [var one] ? one.Balance.Units : "0";
+            if (balance != LedgerPage.FormatAmount(sum))
             {
-                Differ($"Account {name} has a balance of {balance}, but the channel's books require {LedgerPage.Text(sum)}.");
+                AddDifference($"Account {name} has a balance of {balance}, but the channel's books require {LedgerPage.FormatAmount(sum)}.");
             }
         }
     }
 
-    private void Differ(string difference)
+    private void AddDifference(string difference)
     {
         if (_differences.Count < MaxDifferences)
         {
@@ -255,7 +255,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
         }
     }
 
-    private static string Text(object[] row) => string.Join(", ", row.Select(value => string.Create(CultureInfo.InvariantCulture, $"{value}")));
+    private static string FormatRow(object[] row) => string.Join(", ", row.Select(value => string.Create(CultureInfo.InvariantCulture, $"{value}")));
 }
 
 /// <summary>
@@ -265,7 +265,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
 internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulong SettledMicro, ulong SignedMicro, bool InFlight, long Vouchers)
 {
     /// <summary>Returns the figures of a channel's book, or null if the book is null or is not a channel book.</summary>
-    public static ChannelFigures? Of(Book? book) =>
+    public static ChannelFigures? From(Book? book) =>
         book switch
         {
             PayeeBook b => new(b.AcceptedMicro, b.SpentMicro, b.SettledMicro, 0, false, b.Vouchers),
@@ -274,7 +274,7 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
         };
 
     /// <summary>Returns the figures that the channels reported, keyed by <c>{side}:{channelId}</c>.</summary>
-    public static Dictionary<string, ChannelFigures> Of(ChannelTotals totals)
+    public static Dictionary<string, ChannelFigures> From(ChannelTotals totals)
     {
         var figures = new Dictionary<string, ChannelFigures>(StringComparer.Ordinal);
         foreach (var view in totals.Paying.Where(view => view.ChannelId is not null))
@@ -298,7 +298,7 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
     }
 
     /// <summary>Returns the clearing account of a book's channel.</summary>
-    public static Account AccountOf(Book book) =>
+    public static Account GetAccount(Book book) =>
         Account.Channel(
             book switch
             {
@@ -309,7 +309,7 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
         );
 
     /// <summary>Returns the balance that a channel's clearing account must have according to its book.</summary>
-    public static Int128 BalanceOf(Book book) =>
+    public static Int128 GetExpectedBalance(Book book) =>
         book switch
         {
             PayeeBook or PayerBook { IsClosed: true } => 0,

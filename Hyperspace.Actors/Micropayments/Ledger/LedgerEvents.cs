@@ -51,7 +51,7 @@ internal static class LedgerJournal
             );
 
     /// <summary>Parses a closed round from the bytes stored in the ledger file.</summary>
-    public static LedgerEvents.RoundClosed Closed(byte[] bytes) => ToRecord(Journal.RoundClosed.Parser.ParseFrom(bytes));
+    public static LedgerEvents.RoundClosed ParseRoundClosed(byte[] bytes) => ToRecord(Journal.RoundClosed.Parser.ParseFrom(bytes));
 
     private static Journal.RoundClosed ToMessage(LedgerEvents.RoundClosed e) =>
         new()

@@ -49,12 +49,12 @@ public static class LedgerExtensions
         private static readonly TimeSpan StartInterval = TimeSpan.FromMinutes(1);
 
         // Wait for cluster sharding to stabilize. A message that is still buffered when the peer stops early would only cause a warning.
-        private static readonly TimeSpan FirstStart = TimeSpan.FromSeconds(3);
+        private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(3);
 
         public LedgerTimer(IActorRef ledger) => Receive<LedgerCommands.Start>(ledger.Tell);
 
         public ITimerScheduler Timers { get; set; } = null!;
 
-        protected override void PreStart() => Timers.StartPeriodicTimer(nameof(LedgerCommands.Start), new LedgerCommands.Start(), FirstStart, StartInterval);
+        protected override void PreStart() => Timers.StartPeriodicTimer(nameof(LedgerCommands.Start), new LedgerCommands.Start(), InitialDelay, StartInterval);
     }
 }

@@ -29,7 +29,7 @@ internal sealed class LedgerFile : IDisposable
     private const int Version = 2;
 
     // Also changes when a new event type is added, so that the ledger is rebuilt with the events that an older version skipped.
-    private static readonly long Shape =
+    private static readonly long SchemaHash =
         BinaryPrimitives.ReadUInt32LittleEndian(
             SHA256.HashData(
                 Encoding.UTF8.GetBytes(
@@ -89,54 +89,54 @@ internal sealed class LedgerFile : IDisposable
 
     /// <summary>Opens or creates the ledger file. A corrupt or outdated file is replaced.</summary>
     /// <param name="path">The path of the file.</param>
-    /// <param name="replaced">The reason that the existing file was discarded, or null if no file was discarded.</param>
-    public static LedgerFile Open(string path, out string? replaced)
+    /// <param name="discardReason">The reason that the existing file was discarded, or null if no file was discarded.</param>
+    public static LedgerFile Open(string path, out string? discardReason)
     {
-        replaced = null;
+        discardReason = null;
         try
         {
             var file = new LedgerFile(path, SqliteFile.Open(path));
-            if (file.Number("PRAGMA user_version") == Shape)
+            if (file.QueryInt64("PRAGMA user_version") == SchemaHash)
             {
                 return file;
             }
 
-            replaced = file.Number("SELECT count(*) FROM sqlite_master") > 0 ? "it has a different schema version" : null;
+            discardReason = file.QueryInt64("SELECT count(*) FROM sqlite_master") > 0 ? "it has a different schema version" : null;
             file.Dispose();
         }
         catch (SqliteException e) when (SqliteFile.IsDamage(e))
         {
-            replaced = "it is corrupt";
+            discardReason = "it is corrupt";
         }
 
         SqliteFile.Delete(path);
-        var made = new LedgerFile(path, SqliteFile.Open(path));
-        made.Execute($"BEGIN; {Schema} PRAGMA user_version = {Shape.ToString(CultureInfo.InvariantCulture)}; COMMIT");
-        return made;
+        var created = new LedgerFile(path, SqliteFile.Open(path));
+        created.Execute($"BEGIN; {Schema} PRAGMA user_version = {SchemaHash.ToString(CultureInfo.InvariantCulture)}; COMMIT");
+        return created;
     }
 
     /// <summary>Opens an existing ledger file for reading, concurrently with its writer.</summary>
     public static LedgerFile OpenToRead(string path) => new(path, SqliteFile.OpenToRead(path));
 
     /// <summary>Returns the position up to which the journal has been projected.</summary>
-    public LedgerPosition Position()
+    public LedgerPosition GetPosition()
     {
-        using var command = Command("SELECT ordering, persistence_id, sequence_nr, events, entries FROM position");
+        using var command = CreateCommand("SELECT ordering, persistence_id, sequence_nr, events, entries FROM position");
         using var reader = command.ExecuteReader();
         reader.Read();
         return new LedgerPosition(reader.GetInt64(0), reader.GetString(1), reader.GetInt64(2), reader.GetInt64(3), reader.GetInt64(4));
     }
 
     /// <summary>Creates a SQL command on the ledger's connection.</summary>
-    public SqliteCommand Command(string sql, params ReadOnlySpan<(string Name, object Value)> parameters) => Connection.Command(sql, parameters);
+    public SqliteCommand CreateCommand(string sql, params ReadOnlySpan<(string Name, object Value)> parameters) => Connection.Command(sql, parameters);
 
     /// <summary>Executes a SQL command.</summary>
     public void Execute(string sql, params ReadOnlySpan<(string Name, object Value)> parameters) => Connection.Execute(sql, parameters);
 
     /// <summary>Executes a scalar query and returns its integer result, or 0 if there is no result.</summary>
-    public long Number(string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
+    public long QueryInt64(string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
     {
-        using var command = Command(sql, parameters);
+        using var command = CreateCommand(sql, parameters);
         return command.ExecuteScalar() as long? ?? 0;
     }
 

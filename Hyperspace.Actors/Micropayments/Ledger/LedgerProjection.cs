@@ -35,9 +35,9 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
     /// Projects at most <paramref name="limit"/> further events, up to journal position <paramref name="last"/>. Returns the number of events projected.
     /// </summary>
     /// <exception cref="DbException">The journal cannot be read, or the ledger cannot be written. The ledger is unchanged.</exception>
-    public int Step(int limit = PageSize, long last = long.MaxValue)
+    public int ProjectPage(int limit = PageSize, long last = long.MaxValue)
     {
-        var position = file.Position();
+        var position = file.GetPosition();
         var rows = journal.Read(position.Ordering, limit, last);
         if (rows.Count == 0)
         {
@@ -49,7 +49,7 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
         var entries = 0;
         foreach (var row in rows)
         {
-            entries += Take(page, row);
+            entries += ProjectRow(page, row);
         }
 
         page.Flush();
@@ -69,9 +69,9 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
     /// <summary>
     /// Returns whether the journal is the one that the ledger was built from. The result is false after an older copy of the journal is restored.
     /// </summary>
-    public bool Fits()
+    public bool MatchesJournal()
     {
-        var position = file.Position();
+        var position = file.GetPosition();
         return position.Ordering == 0
             || (journal.Find(position.Ordering) is { } row && row.PersistenceId == position.PersistenceId && row.SequenceNr == position.SequenceNr);
     }
@@ -96,28 +96,28 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
     }
 
     /// <summary>Projects a journal row and returns the number of ledger entries that it produced.</summary>
-    private static int Take(LedgerPage page, JournalRow row)
+    private static int ProjectRow(LedgerPage page, JournalRow row)
     {
-        page.Follow(row);
+        page.TrackSequence(row);
         var read = Read(row);
         List<object?> events = read is ChannelBatch batch ? [.. batch.Events] : [read];
         var entries = 0;
         for (var part = 0; part < events.Count; part++)
         {
-            if (events[part] is not { } happened || part >= LedgerPage.MaxParts || page.Post(row, part, happened) is not { } posting)
+            if (events[part] is not { } evt || part >= LedgerPage.MaxParts || page.Post(row, part, evt) is not { } posting)
             {
                 page.Skip(row.Manifest.Length > 0 ? row.Manifest : $"serializer {row.SerializerId.ToString(CultureInfo.InvariantCulture)}");
                 continue;
             }
 
             entries += posting.Entry is null ? 0 : 1;
-            switch (happened)
+            switch (evt)
             {
                 case LedgerEvents.RoundClosed closed:
-                    page.Close(closed, row.Payload);
+                    page.AddRound(closed, row.Payload);
                     break;
                 case LedgerEvents.RoundPublished published:
-                    page.Published(published);
+                    page.MarkPublished(published);
                     break;
             }
         }
@@ -137,9 +137,9 @@ internal sealed class LedgerPage(LedgerFile file)
     public const int MaxParts = 1 << 16;
 
     /// <summary>Records a row's sequence number, and records a gap if the preceding number is missing.</summary>
-    public void Follow(JournalRow row)
+    public void TrackSequence(JournalRow row)
     {
-        var (sequenceNr, book) = Remembered(row.PersistenceId);
+        var (sequenceNr, book) = LoadBook(row.PersistenceId);
         if (row.SequenceNr != sequenceNr + 1)
         {
             file.Execute("INSERT OR IGNORE INTO gaps VALUES ($id, $nr)", ("$id", row.PersistenceId), ("$nr", sequenceNr + 1));
@@ -154,12 +154,12 @@ internal sealed class LedgerPage(LedgerFile file)
     /// <summary>Writes and returns the posting for an event. Returns null if the event cannot be posted.</summary>
     /// <param name="row">The journal row that contains the event.</param>
     /// <param name="part">The index of the event within the row.</param>
-    /// <param name="happened">The event to post.</param>
-    public Posting? Post(JournalRow row, int part, object happened)
+    /// <param name="evt">The event to post.</param>
+    public Posting? Post(JournalRow row, int part, object evt)
     {
-        var id = Postings.BookIdOf(row.PersistenceId, happened);
-        var (sequenceNr, book) = Remembered(id);
-        if (Postings.Of(row.PersistenceId, book, happened) is not { } posting)
+        var id = Postings.GetBookId(row.PersistenceId, evt);
+        var (sequenceNr, book) = LoadBook(id);
+        if (Postings.FromEvent(row.PersistenceId, book, evt) is not { } posting)
         {
             return null;
         }
@@ -180,7 +180,7 @@ internal sealed class LedgerPage(LedgerFile file)
     }
 
     /// <summary>Stores a round that this peer closed and updates the counterparties' positions.</summary>
-    public void Close(LedgerEvents.RoundClosed closed, byte[] payload)
+    public void AddRound(LedgerEvents.RoundClosed closed, byte[] payload)
     {
         file.Execute("INSERT OR REPLACE INTO rounds VALUES ($start, $event, 0)", ("$start", closed.StartMs), ("$event", payload));
         foreach (var line in closed.Lines)
@@ -195,7 +195,7 @@ internal sealed class LedgerPage(LedgerFile file)
     }
 
     /// <summary>Marks one of this peer's rounds as published to the mesh.</summary>
-    public void Published(LedgerEvents.RoundPublished published) =>
+    public void MarkPublished(LedgerEvents.RoundPublished published) =>
         file.Execute("UPDATE rounds SET published = 1 WHERE start_ms = $start", ("$start", published.StartMs));
 
     /// <summary>Writes the modified balances and books, and the counts of skipped events.</summary>
@@ -207,8 +207,8 @@ internal sealed class LedgerPage(LedgerFile file)
                 "INSERT OR REPLACE INTO balances VALUES ($account, $currency, $debits, $credits)",
                 ("$account", account),
                 ("$currency", currency),
-                ("$debits", Text(debits)),
-                ("$credits", Text(credits))
+                ("$debits", FormatAmount(debits)),
+                ("$credits", FormatAmount(credits))
             );
         }
 
@@ -239,22 +239,22 @@ internal sealed class LedgerPage(LedgerFile file)
     }
 
     /// <summary>Returns the number of the first ledger entry for a journal position.</summary>
-    public static long FirstEntry(long ordering) => ordering * MaxParts;
+    public static long GetFirstEntryNumber(long ordering) => ordering * MaxParts;
 
     /// <summary>Returns the ID of the first entry line for a journal position.</summary>
-    public static long FirstLine(long ordering) => FirstEntry(ordering) * Entry.MaxLines;
+    public static long GetFirstLineId(long ordering) => GetFirstEntryNumber(ordering) * Entry.MaxLines;
 
     /// <summary>Parses an amount from its stored text form.</summary>
-    public static Int128 Parse(string text) => Int128.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+    public static Int128 ParseAmount(string text) => Int128.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
     /// <summary>Formats an amount for storage and for responses.</summary>
-    public static string Text(Int128 number) => number.ToString(CultureInfo.InvariantCulture);
+    public static string FormatAmount(Int128 number) => number.ToString(CultureInfo.InvariantCulture);
 
     private void Write(JournalRow row, int part, Entry entry)
     {
         file.Prepared.Execute(
             "INSERT INTO entries VALUES ($0, $1, $2, $3, $4, $5)",
-            FirstEntry(row.Ordering) + part,
+            GetFirstEntryNumber(row.Ordering) + part,
             row.PersistenceId,
             row.SequenceNr,
             part,
@@ -266,28 +266,28 @@ internal sealed class LedgerPage(LedgerFile file)
             var line = entry.Lines[i];
             file.Prepared.Execute(
                 "INSERT INTO lines VALUES ($0, $1, $2, $3, $4, $5)",
-                ((FirstEntry(row.Ordering) + part) * Entry.MaxLines) + i,
+                ((GetFirstEntryNumber(row.Ordering) + part) * Entry.MaxLines) + i,
                 (int)line.Kind,
                 line.Account.Name,
                 line.Currency.Code,
-                Text(line.Amount),
-                Text(Add(line))
+                FormatAmount(line.Amount),
+                FormatAmount(AddToBalance(line))
             );
         }
     }
 
-    private Int128 Add(EntryLine line)
+    private Int128 AddToBalance(EntryLine line)
     {
         var key = (line.Account.Name, line.Currency.Code);
         if (!_balances.TryGetValue(key, out var sums))
         {
-            using var command = file.Command(
+            using var command = file.CreateCommand(
                 "SELECT debits, credits FROM balances WHERE account = $account AND currency = $currency",
                 ("$account", key.Name),
                 ("$currency", key.Code)
             );
             using var reader = command.ExecuteReader();
-            sums = reader.Read() ? (Parse(reader.GetString(0)), Parse(reader.GetString(1))) : default;
+            sums = reader.Read() ? (ParseAmount(reader.GetString(0)), ParseAmount(reader.GetString(1))) : default;
         }
 
         sums = line.Amount > 0 ? sums with { Debits = checked(sums.Debits + line.Amount) } : sums with { Credits = checked(sums.Credits - line.Amount) };
@@ -295,14 +295,14 @@ internal sealed class LedgerPage(LedgerFile file)
         return sums.Debits - sums.Credits;
     }
 
-    private (long SequenceNr, Book? Book) Remembered(string id)
+    private (long SequenceNr, Book? Book) LoadBook(string id)
     {
         if (_books.TryGetValue(id, out var known))
         {
             return known;
         }
 
-        using var command = file.Command("SELECT sequence_nr, book FROM books WHERE id = $id", ("$id", id));
+        using var command = file.CreateCommand("SELECT sequence_nr, book FROM books WHERE id = $id", ("$id", id));
         using var reader = command.ExecuteReader();
         return reader.Read() ? (reader.GetInt64(0), reader.IsDBNull(1) ? null : Book.Parse(reader.GetString(1))) : (0, null);
     }

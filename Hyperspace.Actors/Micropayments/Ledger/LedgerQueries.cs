@@ -11,14 +11,14 @@ internal sealed class LedgerQueries(LedgerFile file)
     public const int MaxRows = 1000;
 
     // Sorts after every character that can follow a prefix in an account name.
-    private const string AfterAll = "\U0010FFFF";
+    private const string MaxCodePoint = "\U0010FFFF";
 
     /// <summary>
     /// Returns the balances, in every currency, of the accounts that start with <paramref name="prefix"/> and sort after <paramref name="after"/>.
     /// </summary>
-    public LedgerBalances Balances(string prefix, string after, int limit)
+    public LedgerBalances GetBalances(string prefix, string after, int limit)
     {
-        using var command = file.Command(
+        using var command = file.CreateCommand(
             """
             SELECT account, currency, debits, credits FROM balances WHERE account IN
               (SELECT DISTINCT account FROM balances WHERE account > $after AND account >= $prefix AND account < $end ORDER BY account LIMIT $limit)
@@ -26,14 +26,14 @@ internal sealed class LedgerQueries(LedgerFile file)
             """,
             ("$after", after),
             ("$prefix", prefix),
-            ("$end", prefix + AfterAll),
+            ("$end", prefix + MaxCodePoint),
             ("$limit", limit)
         );
         using var reader = command.ExecuteReader();
         var balances = new List<LedgerBalance>();
         while (reader.Read())
         {
-            balances.Add(Balance(reader));
+            balances.Add(ReadBalance(reader));
         }
 
         var accounts = balances.Select(b => b.Account).Distinct(StringComparer.Ordinal).Count();
@@ -41,9 +41,9 @@ internal sealed class LedgerQueries(LedgerFile file)
     }
 
     /// <summary>Returns an account's balance in each of its currencies.</summary>
-    public IReadOnlyList<LedgerBalance> Of(string account)
+    public IReadOnlyList<LedgerBalance> GetAccountBalances(string account)
     {
-        using var command = file.Command(
+        using var command = file.CreateCommand(
             "SELECT account, currency, debits, credits FROM balances WHERE account = $account ORDER BY currency",
             ("$account", account)
         );
@@ -51,16 +51,16 @@ internal sealed class LedgerQueries(LedgerFile file)
         var balances = new List<LedgerBalance>();
         while (reader.Read())
         {
-            balances.Add(Balance(reader));
+            balances.Add(ReadBalance(reader));
         }
 
         return balances;
     }
 
     /// <summary>Returns an account's lines after the specified cursor.</summary>
-    public LedgerStatement Statement(string account, string? currency, long after, int limit)
+    public LedgerStatement GetStatement(string account, string? currency, long after, int limit)
     {
-        using var command = file.Command(
+        using var command = file.CreateCommand(
             $"""
             SELECT l.id, e.persistence_id, e.sequence_nr, e.time_ms, l.kind, e.memo, l.amount, l.balance, l.currency, e.part
             FROM lines l JOIN entries e ON e.number = l.id / {Entry.MaxLines.ToString(CultureInfo.InvariantCulture)}
@@ -79,7 +79,7 @@ internal sealed class LedgerQueries(LedgerFile file)
             lines.Add(
                 new LedgerLine(
                     reader.GetInt64(0),
-                    EntryId(reader.GetString(1), reader.GetInt64(2), reader.GetInt64(9)),
+                    FormatEntryId(reader.GetString(1), reader.GetInt64(2), reader.GetInt64(9)),
                     DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64(3)),
                     ((LineKind)reader.GetInt32(4)).ToString().ToLowerInvariant(),
                     reader.GetString(5),
@@ -93,40 +93,40 @@ internal sealed class LedgerQueries(LedgerFile file)
     }
 
     /// <summary>Returns the time of the first channel payment after a journal position, or null if there is none.</summary>
-    public DateTimeOffset? FirstAfter(long ordering) =>
-        file.Number("SELECT id FROM lines WHERE kind <= 2 AND id >= $id ORDER BY id LIMIT 1", ("$id", LedgerPage.FirstLine(ordering + 1))) is var id and > 0
-            ? DateTimeOffset.FromUnixTimeMilliseconds(file.Number("SELECT time_ms FROM entries WHERE number = $number", ("$number", id / Entry.MaxLines)))
+    public DateTimeOffset? GetFirstPaymentTimeAfter(long ordering) =>
+        file.QueryInt64("SELECT id FROM lines WHERE kind <= 2 AND id >= $id ORDER BY id LIMIT 1", ("$id", LedgerPage.GetFirstLineId(ordering + 1))) is var id and > 0
+            ? DateTimeOffset.FromUnixTimeMilliseconds(file.QueryInt64("SELECT time_ms FROM entries WHERE number = $number", ("$number", id / Entry.MaxLines)))
             : null;
 
     /// <summary>
     /// Returns the last journal position after <paramref name="ordering"/> that precedes the first entry at or after <paramref name="endMs"/>. Returns the
     /// current position if there is no such entry.
     /// </summary>
-    public long LastBefore(long ordering, long endMs) =>
-        file.Number(
+    public long GetLastOrderingBefore(long ordering, long endMs) =>
+        file.QueryInt64(
             "SELECT min(number) FROM entries WHERE number >= $number AND time_ms >= $end",
-            ("$number", LedgerPage.FirstEntry(ordering + 1)),
+            ("$number", LedgerPage.GetFirstEntryNumber(ordering + 1)),
             ("$end", endMs)
         )
             is var first
                 and > 0
             ? (first / LedgerPage.MaxParts) - 1
-            : file.Position().Ordering;
+            : file.GetPosition().Ordering;
 
     /// <summary>Computes each counterparty's net amount from channel payments between two journal positions.</summary>
     /// <param name="after">The position where the previous round ended (exclusive).</param>
     /// <param name="through">The position where this round ends (inclusive).</param>
-    /// <param name="positionOf">A function that returns a counterparty's net debt in a currency over all earlier rounds, in micro-units.</param>
-    public IReadOnlyList<RoundLine> Round(long after, long through, Func<string, string, long> positionOf)
+    /// <param name="getPosition">A function that returns a counterparty's net debt in a currency over all earlier rounds, in micro-units.</param>
+    public IReadOnlyList<RoundLine> ComputeRound(long after, long through, Func<string, string, long> getPosition)
     {
         var nets = new Dictionary<(string Who, string Currency), Int128>();
         using (
-            var command = file.Command(
+            var command = file.CreateCommand(
                 "SELECT account, currency, amount FROM lines WHERE kind <= 2 AND id >= $from AND id < $to AND account >= $peers AND account < $end",
-                ("$from", LedgerPage.FirstLine(after + 1)),
-                ("$to", LedgerPage.FirstLine(through + 1)),
+                ("$from", LedgerPage.GetFirstLineId(after + 1)),
+                ("$to", LedgerPage.GetFirstLineId(through + 1)),
                 ("$peers", Account.PeerPrefix),
-                ("$end", Account.PeerPrefix + AfterAll)
+                ("$end", Account.PeerPrefix + MaxCodePoint)
             )
         )
         {
@@ -134,7 +134,7 @@ internal sealed class LedgerQueries(LedgerFile file)
             while (reader.Read())
             {
                 var key = (reader.GetString(0)[Account.PeerPrefix.Length..], reader.GetString(1));
-                nets[key] = nets.GetValueOrDefault(key) + LedgerPage.Parse(reader.GetString(2));
+                nets[key] = nets.GetValueOrDefault(key) + LedgerPage.ParseAmount(reader.GetString(2));
             }
         }
 
@@ -146,19 +146,19 @@ internal sealed class LedgerQueries(LedgerFile file)
                     net.Key.Who,
                     net.Key.Currency,
                     checked((long)net.Value),
-                    checked((long)(positionOf(net.Key.Who, net.Key.Currency) + net.Value))
+                    checked((long)(getPosition(net.Key.Who, net.Key.Currency) + net.Value))
                 )),
         ];
     }
 
     /// <summary>Returns a counterparty's net debt over all closed rounds, in micro-units.</summary>
-    public long PositionOf(string counterparty, string currency) =>
-        file.Number("SELECT micro FROM positions WHERE counterparty = $who AND currency = $currency", ("$who", counterparty), ("$currency", currency));
+    public long GetNetPosition(string counterparty, string currency) =>
+        file.QueryInt64("SELECT micro FROM positions WHERE counterparty = $who AND currency = $currency", ("$who", counterparty), ("$currency", currency));
 
     /// <summary>Returns the counts of journal events that this version could not interpret.</summary>
-    public IReadOnlyList<SkippedEvents> Skipped()
+    public IReadOnlyList<SkippedEvents> GetSkippedEvents()
     {
-        using var command = file.Command("SELECT manifest, count FROM skipped ORDER BY manifest LIMIT $limit", ("$limit", MaxRows));
+        using var command = file.CreateCommand("SELECT manifest, count FROM skipped ORDER BY manifest LIMIT $limit", ("$limit", MaxRows));
         using var reader = command.ExecuteReader();
         var skipped = new List<SkippedEvents>();
         while (reader.Read())
@@ -170,9 +170,9 @@ internal sealed class LedgerQueries(LedgerFile file)
     }
 
     /// <summary>Returns the books of all channels, keyed by <c>{side}:{channelId}</c>.</summary>
-    public IReadOnlyDictionary<string, Book> Channels()
+    public IReadOnlyDictionary<string, Book> GetChannelBooks()
     {
-        using var command = file.Command("SELECT book FROM books WHERE book IS NOT NULL");
+        using var command = file.CreateCommand("SELECT book FROM books WHERE book IS NOT NULL");
         using var reader = command.ExecuteReader();
         var books = new Dictionary<string, Book>(StringComparer.Ordinal);
         while (reader.Read())
@@ -200,18 +200,18 @@ internal sealed class LedgerQueries(LedgerFile file)
         }
     }
 
-    private static string EntryId(string persistenceId, long sequenceNr, long part) =>
+    private static string FormatEntryId(string persistenceId, long sequenceNr, long part) =>
         string.Create(CultureInfo.InvariantCulture, $"{persistenceId}#{sequenceNr}{(part > 0 ? $".{part}" : "")}");
 
-    private static LedgerBalance Balance(SqliteDataReader reader)
+    private static LedgerBalance ReadBalance(SqliteDataReader reader)
     {
         var currency = reader.GetString(1);
-        var (debits, credits) = (LedgerPage.Parse(reader.GetString(2)), LedgerPage.Parse(reader.GetString(3)));
+        var (debits, credits) = (LedgerPage.ParseAmount(reader.GetString(2)), LedgerPage.ParseAmount(reader.GetString(3)));
         return new LedgerBalance(
             reader.GetString(0),
-            new LedgerAmount(LedgerPage.Text(debits - credits), currency),
-            new LedgerAmount(LedgerPage.Text(debits), currency),
-            new LedgerAmount(LedgerPage.Text(credits), currency)
+            new LedgerAmount(LedgerPage.FormatAmount(debits - credits), currency),
+            new LedgerAmount(LedgerPage.FormatAmount(debits), currency),
+            new LedgerAmount(LedgerPage.FormatAmount(credits), currency)
         );
     }
 }

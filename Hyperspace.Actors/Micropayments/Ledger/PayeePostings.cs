@@ -13,7 +13,7 @@ internal static class PayeePostings
     /// <summary>Returns the posting for a newly opened channel. Opening creates no entry, regardless of where the deposit is held.</summary>
     /// <param name="persistenceId">The entity's persistence ID, which ends with the channel ID.</param>
     /// <param name="opened">The event that opened the channel.</param>
-    public static Posting? Of(string persistenceId, PayeeChannelEvents.Opened opened) =>
+    public static Posting? FromEvent(string persistenceId, PayeeChannelEvents.Opened opened) =>
         persistenceId.IndexOf("0x", StringComparison.Ordinal) is var at and >= 0 && Currency.TryParse(opened.Terms.Currency, out var currency)
             ? new Posting(
                 new PayeeBook(
@@ -31,10 +31,10 @@ internal static class PayeePostings
             : null;
 
     /// <summary>Returns the posting for an event of an open channel, or null if the event is unexpected.</summary>
-    public static Posting? Of(PayeeBook book, object happened) =>
-        happened switch
+    public static Posting? FromEvent(PayeeBook book, object evt) =>
+        evt switch
         {
-            PayeeChannelEvents.VoucherTaken e => To(
+            PayeeChannelEvents.VoucherTaken e => PostChange(
                 book,
                 book with
                 {
@@ -48,19 +48,19 @@ internal static class PayeePostings
                 Tool = e.Tool,
                 Calls = e.PriceMicro > 0 ? 1 : 0,
             },
-            PayeeChannelEvents.Spent e => To(book, book with { SpentMicro = book.SpentMicro + e.AmountMicro }, e.Memo ?? e.RequestId) with { Calls = 1 },
-            PayeeChannelEvents.Metered e => To(book, book with { SpentMicro = book.SpentMicro + e.AmountMicro }, e.StreamId) with
+            PayeeChannelEvents.Spent e => PostChange(book, book with { SpentMicro = book.SpentMicro + e.AmountMicro }, e.Memo ?? e.RequestId) with { Calls = 1 },
+            PayeeChannelEvents.Metered e => PostChange(book, book with { SpentMicro = book.SpentMicro + e.AmountMicro }, e.StreamId) with
             {
                 Tool = e.Tool,
                 Calls = e.TotalMicro == e.AmountMicro ? 1 : 0,
             },
-            PayeeChannelEvents.Refunded e => To(book, book with { SpentMicro = book.SpentMicro - e.AmountMicro }, "given back: " + e.RequestId) with
+            PayeeChannelEvents.Refunded e => PostChange(book, book with { SpentMicro = book.SpentMicro - e.AmountMicro }, "given back: " + e.RequestId) with
             {
                 Tool = e.Tool,
                 Calls = -1,
             },
-            PayeeChannelEvents.EscrowObserved e => To(book, book with { OnChain = true, SettledMicro = e.SettledMicro }, "settled in the escrow"),
-            PayeeChannelEvents.Closed e => Closed(book, book with { SettledMicro = e.SettledMicro }),
+            PayeeChannelEvents.EscrowObserved e => PostChange(book, book with { OnChain = true, SettledMicro = e.SettledMicro }, "settled in the escrow"),
+            PayeeChannelEvents.Closed e => PostClosed(book, book with { SettledMicro = e.SettledMicro }),
             PayeeChannelEvents.MeteringEnded
             or PayeeChannelEvents.Delivered
             or PayeeChannelEvents.Voided
@@ -70,26 +70,26 @@ internal static class PayeePostings
             _ => null,
         };
 
-    private static Posting To(PayeeBook before, PayeeBook after, string memo) =>
-        new(after, Entry.Of(memo, [.. Earn(after, (Int128)after.SpentMicro - before.SpentMicro), .. Settle(before, after)]));
+    private static Posting PostChange(PayeeBook before, PayeeBook after, string memo) =>
+        new(after, Entry.Create(memo, [.. Earn(after, (Int128)after.SpentMicro - before.SpentMicro), .. Settle(before, after)]));
 
     /// <summary>Returns the posting for a close. An amount settled in excess of spending is income, and spending that was not settled is written off.</summary>
-    private static Posting Closed(PayeeBook before, PayeeBook after) =>
-        new(after, Entry.Of("closed", [.. Earn(after, (Int128)after.SettledMicro - after.SpentMicro), .. Settle(before, after)]));
+    private static Posting PostClosed(PayeeBook before, PayeeBook after) =>
+        new(after, Entry.Create("closed", [.. Earn(after, (Int128)after.SettledMicro - after.SpentMicro), .. Settle(before, after)]));
 
     private static IReadOnlyList<EntryLine> Earn(PayeeBook book, Int128 micro)
     {
         var channel = Account.Channel(book.ChannelId);
         return
         [
-            .. Entry.Move(LineKind.Earned, book.Currency, micro, Account.Peer(book.Payer.Value), channel),
-            .. Entry.Move(LineKind.Spent, book.Currency, micro, channel, Account.Income),
+            .. Entry.Transfer(LineKind.Earned, book.Currency, micro, Account.Peer(book.Payer.Value), channel),
+            .. Entry.Transfer(LineKind.Spent, book.Currency, micro, channel, Account.Income),
         ];
     }
 
     private static IReadOnlyList<EntryLine> Settle(PayeeBook before, PayeeBook after) =>
         after.OnChain
-            ? Entry.Move(
+            ? Entry.Transfer(
                 LineKind.Settled,
                 after.Currency,
                 (Int128)after.SettledMicro - before.SettledMicro,

@@ -13,13 +13,13 @@ internal static class PayerPostings
     /// <summary>Returns the posting for a proposed channel. A proposal creates no entry.</summary>
     /// <param name="book">The book of the previous channel, if any.</param>
     /// <param name="proposed">The event that proposed the channel.</param>
-    public static Posting? Of(PayerBook? book, PayerChannelEvents.Proposed proposed)
+    public static Posting? FromEvent(PayerBook? book, PayerChannelEvents.Proposed proposed)
     {
         var terms = proposed.Terms;
         return Currency.TryParse(terms.Currency, out var currency) && ChannelIds.AreWellFormed(terms)
             ? new Posting(
                 new PayerBook(
-                    ChannelIds.ToId(ChannelIds.Of(terms)),
+                    ChannelIds.ToId(ChannelIds.Compute(terms)),
                     proposed.PayeePeerId,
                     currency.Value,
                     terms.ChainId,
@@ -36,8 +36,8 @@ internal static class PayerPostings
     }
 
     /// <summary>Returns the posting for an event of a proposed or open channel, or null if the event is unexpected.</summary>
-    public static Posting? Of(PayerBook book, object happened) =>
-        happened switch
+    public static Posting? FromEvent(PayerBook book, object evt) =>
+        evt switch
         {
             PayerChannelEvents.Confirmed => new Posting(
                 book with
@@ -45,23 +45,23 @@ internal static class PayerPostings
                     IsOpen = true,
                     Before = null,
                 },
-                Entry.Of("deposit", Fund(book, book.DepositMicro)),
+                Entry.Create("deposit", Fund(book, book.DepositMicro)),
                 Closed: book.Before
             ),
             PayerChannelEvents.Withdrawn => new Posting(book.Before),
-            PayerChannelEvents.VoucherIssued e => Issued(book, e),
-            PayerChannelEvents.VoucherRaised e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } flying ? Raised(book, flying, e) : null,
-            PayerChannelEvents.Resolved e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } flying ? Resolved(book, flying, e) : null,
-            PayerChannelEvents.Refunded e => Refunded(book, e),
+            PayerChannelEvents.VoucherIssued e => PostIssued(book, e),
+            PayerChannelEvents.VoucherRaised e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } inFlight ? PostRaised(book, inFlight, e) : null,
+            PayerChannelEvents.Resolved e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } inFlight ? PostResolved(book, inFlight, e) : null,
+            PayerChannelEvents.Refunded e => PostRefunded(book, e),
             PayerChannelEvents.TopUpEnded e => new Posting(
                 book with
                 {
                     DepositMicro = e.DepositMicro,
                 },
-                Entry.Of("top-up", Fund(book, (Int128)e.DepositMicro - book.DepositMicro))
+                Entry.Create("top-up", Fund(book, (Int128)e.DepositMicro - book.DepositMicro))
             ),
-            PayerChannelEvents.Closed e => Closed(book, e),
-            PayerChannelEvents.EarlierClosed e => Closed(book, new PayerChannelEvents.Closed(e.SettledMicro, e.RefundedMicro)) is var posting
+            PayerChannelEvents.Closed e => PostClosed(book, e),
+            PayerChannelEvents.EarlierClosed e => PostClosed(book, new PayerChannelEvents.Closed(e.SettledMicro, e.RefundedMicro)) is var posting
                 ? posting with
                 {
                     Book = posting.Closed,
@@ -76,7 +76,7 @@ internal static class PayerPostings
             _ => null,
         };
 
-    private static Posting Issued(PayerBook book, PayerChannelEvents.VoucherIssued e)
+    private static Posting PostIssued(PayerBook book, PayerChannelEvents.VoucherIssued e)
     {
         var after = book with
         {
@@ -84,61 +84,61 @@ internal static class PayerPostings
             SignedMicro = Math.Max(book.SignedMicro, e.CumulativeMicro),
             Vouchers = book.Vouchers + 1,
         };
-        return new Posting(after, Entry.Of(e.Memo ?? e.RequestId, Owe(book, e.PriceMicro)));
+        return new Posting(after, Entry.Create(e.Memo ?? e.RequestId, Owe(book, e.PriceMicro)));
     }
 
-    private static Posting Raised(PayerBook book, VoucherInFlight flying, PayerChannelEvents.VoucherRaised e)
+    private static Posting PostRaised(PayerBook book, VoucherInFlight inFlight, PayerChannelEvents.VoucherRaised e)
     {
         var after = book with
         {
-            Flying = book.Flying.Replace(flying, flying with { PriceMicro = flying.PriceMicro + e.ByMicro }),
+            Flying = book.Flying.Replace(inFlight, inFlight with { PriceMicro = inFlight.PriceMicro + e.ByMicro }),
             SignedMicro = Math.Max(book.SignedMicro, e.CumulativeMicro),
             Vouchers = book.Vouchers + 1,
         };
-        return new Posting(after, Entry.Of(flying.Memo ?? e.RequestId, Owe(book, e.ByMicro)));
+        return new Posting(after, Entry.Create(inFlight.Memo ?? e.RequestId, Owe(book, e.ByMicro)));
     }
 
-    private static Posting Resolved(PayerBook book, VoucherInFlight flying, PayerChannelEvents.Resolved e)
+    private static Posting PostResolved(PayerBook book, VoucherInFlight inFlight, PayerChannelEvents.Resolved e)
     {
         // A completed stream can cost less than the amount signed for it.
         var paidMicro =
             !e.Accepted ? 0
-            : e.CostMicro > 0 ? Math.Min(e.CostMicro, flying.PriceMicro)
-            : flying.PriceMicro;
+            : e.CostMicro > 0 ? Math.Min(e.CostMicro, inFlight.PriceMicro)
+            : inFlight.PriceMicro;
         var after = book with
         {
-            Flying = book.Flying.Remove(flying),
+            Flying = book.Flying.Remove(inFlight),
             AcceptedMicro = Math.Max(e.HeldMicro, book.AcceptedMicro + paidMicro),
             SpentMicro = book.SpentMicro + paidMicro,
         };
 
         // The price was booked as owed. Adjust it to the amount that the payee actually kept, which can be zero or more than the price.
-        var owedMicro = (Int128)after.AcceptedMicro - book.AcceptedMicro - flying.PriceMicro;
-        var spentBy = flying.SessionId is { Value.Length: > 0 } session ? Account.Session(session) : Account.Expense;
-        return new Posting(after, Entry.Of(flying.Memo ?? e.RequestId, [.. Owe(book, owedMicro), .. Spend(book, paidMicro, spentBy)]));
+        var owedMicro = (Int128)after.AcceptedMicro - book.AcceptedMicro - inFlight.PriceMicro;
+        var expenseAccount = inFlight.SessionId is { Value.Length: > 0 } session ? Account.Session(session) : Account.Expense;
+        return new Posting(after, Entry.Create(inFlight.Memo ?? e.RequestId, [.. Owe(book, owedMicro), .. Spend(book, paidMicro, expenseAccount)]));
     }
 
     /// <summary>
     /// Returns the posting for a refund, which reverses both the debt and the session's expense. If the channel is closed, its settlement already excluded the
     /// refunded amount.
     /// </summary>
-    private static Posting Refunded(PayerBook book, PayerChannelEvents.Refunded e)
+    private static Posting PostRefunded(PayerBook book, PayerChannelEvents.Refunded e)
     {
         // The previous channel stays current until its replacement is open.
         if (e.EarlierChannelId is null && book is { IsOpen: false, Before: { } before })
         {
-            var posting = Refunded(before, e);
+            var posting = PostRefunded(before, e);
             return posting with { Book = book with { Before = (PayerBook)posting.Book! } };
         }
 
-        var spentBy = e.SessionId is { Value.Length: > 0 } session ? Account.Session(session) : Account.Expense;
+        var expenseAccount = e.SessionId is { Value.Length: > 0 } session ? Account.Session(session) : Account.Expense;
         var after = book with { AcceptedMicro = book.AcceptedMicro - e.AmountMicro, SpentMicro = book.SpentMicro - e.AmountMicro };
-        var back = -(Int128)e.AmountMicro;
+        var reversal = -(Int128)e.AmountMicro;
         return new Posting(
             after,
-            Entry.Of(
+            Entry.Create(
                 "given back: " + e.RequestId,
-                book.IsClosed ? Entry.Move(LineKind.Spent, book.Currency, back, spentBy, Account.Expense) : [.. Owe(book, back), .. Spend(book, back, spentBy)]
+                book.IsClosed ? Entry.Transfer(LineKind.Spent, book.Currency, reversal, expenseAccount, Account.Expense) : [.. Owe(book, reversal), .. Spend(book, reversal, expenseAccount)]
             )
         );
     }
@@ -147,29 +147,29 @@ internal static class PayerPostings
     /// Returns the posting for a close. The payee receives the settled amount, regardless of earlier entries, and the channel's clearing account returns to
     /// zero.
     /// </summary>
-    private static Posting Closed(PayerBook book, PayerChannelEvents.Closed e)
+    private static Posting PostClosed(PayerBook book, PayerChannelEvents.Closed e)
     {
         var owed = book.Flying.Aggregate((Int128)book.AcceptedMicro, (sum, f) => sum + f.PriceMicro);
         List<EntryLine> lines = [.. Owe(book, e.SettledMicro - owed), .. Spend(book, (Int128)e.SettledMicro - book.SpentMicro, Account.Expense)];
         if (book.Funded)
         {
             var escrow = Account.Escrow(book.ChainId, Convert.FromHexString(book.Escrow));
-            lines.AddRange(Entry.Move(LineKind.Settled, book.Currency, e.SettledMicro, Account.Peer(book.Payee), escrow));
+            lines.AddRange(Entry.Transfer(LineKind.Settled, book.Currency, e.SettledMicro, Account.Peer(book.Payee), escrow));
             lines.AddRange(Fund(book, -(Int128)e.RefundedMicro));
         }
 
-        return new Posting(null, Entry.Of("closed", lines), Closed: book with { IsOpen = false, IsClosed = true, Flying = [], SettledMicro = e.SettledMicro });
+        return new Posting(null, Entry.Create("closed", lines), Closed: book with { IsOpen = false, IsClosed = true, Flying = [], SettledMicro = e.SettledMicro });
     }
 
     private static IReadOnlyList<EntryLine> Owe(PayerBook book, Int128 micro) =>
-        Entry.Move(LineKind.Paid, book.Currency, micro, Account.Channel(book.ChannelId), Account.Peer(book.Payee));
+        Entry.Transfer(LineKind.Paid, book.Currency, micro, Account.Channel(book.ChannelId), Account.Peer(book.Payee));
 
     private static IReadOnlyList<EntryLine> Spend(PayerBook book, Int128 micro, Account account) =>
-        Entry.Move(LineKind.Spent, book.Currency, micro, account, Account.Channel(book.ChannelId));
+        Entry.Transfer(LineKind.Spent, book.Currency, micro, account, Account.Channel(book.ChannelId));
 
     private static IReadOnlyList<EntryLine> Fund(PayerBook book, Int128 micro) =>
         book.Funded
-            ? Entry.Move(
+            ? Entry.Transfer(
                 LineKind.Funded,
                 book.Currency,
                 micro,

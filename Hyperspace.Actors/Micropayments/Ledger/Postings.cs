@@ -26,40 +26,40 @@ internal sealed record Posting(Book? Book, Entry? Entry = null, PayerBook? Close
 /// </summary>
 internal static class Postings
 {
-    private static readonly Posting Nothing = new((Book?)null);
+    private static readonly Posting Empty = new((Book?)null);
 
     /// <summary>
     /// Returns the key of an event's book: the entity's persistence ID, plus a suffix if the entity manages several payments, intents or channels.
     /// </summary>
-    public static string BookIdOf(string persistenceId, object happened) =>
-        happened is IChainEvent intent ? $"{persistenceId}/{intent.IntentId}"
-        : happened is IFetchEvent fetch ? string.Create(CultureInfo.InvariantCulture, $"{persistenceId}/{fetch.Key}/{fetch.Number}")
-        : ChargePostings.PaymentOf(happened) is { } payment ? $"{persistenceId}/{payment}"
-        : happened is PayerChannelEvents.Refunded { EarlierChannelId: { } earlier } ? $"{persistenceId}/{earlier}"
-        : happened is PayerChannelEvents.EarlierClosed closed ? $"{persistenceId}/{closed.ChannelId}"
+    public static string GetBookId(string persistenceId, object evt) =>
+        evt is IChainEvent intent ? $"{persistenceId}/{intent.IntentId}"
+        : evt is IFetchEvent fetch ? string.Create(CultureInfo.InvariantCulture, $"{persistenceId}/{fetch.Key}/{fetch.Number}")
+        : ChargePostings.GetPaymentId(evt) is { } payment ? $"{persistenceId}/{payment}"
+        : evt is PayerChannelEvents.Refunded { EarlierChannelId: { } earlier } ? $"{persistenceId}/{earlier}"
+        : evt is PayerChannelEvents.EarlierClosed closed ? $"{persistenceId}/{closed.ChannelId}"
         : persistenceId;
 
     /// <summary>Returns the posting for an event, or null if the event is inconsistent with the earlier events.</summary>
     /// <param name="persistenceId">The persistence ID of the entity that wrote the event.</param>
-    /// <param name="book">The book that is stored under the key from <see cref="BookIdOf"/>.</param>
-    /// <param name="happened">The event to post.</param>
-    public static Posting? Of(string persistenceId, Book? book, object happened) =>
-        happened switch
+    /// <param name="book">The book that is stored under the key from <see cref="GetBookId"/>.</param>
+    /// <param name="evt">The event to post.</param>
+    public static Posting? FromEvent(string persistenceId, Book? book, object evt) =>
+        evt switch
         {
-            PayeeChannelEvents.Opened e => PayeePostings.Of(persistenceId, e),
-            PayerChannelEvents.Proposed e => PayerPostings.Of(book as PayerBook, e),
+            PayeeChannelEvents.Opened e => PayeePostings.FromEvent(persistenceId, e),
+            PayerChannelEvents.Proposed e => PayerPostings.FromEvent(book as PayerBook, e),
             ChainEvents.Submitted e => new Posting(new IntentBook(e.ChainId)),
-            FetchEvents.Authorized e => FetchPostings.Of(e),
-            ChargeEvents.Accepted or ChargeEvents.Served => ChargePostings.Of(book as ChargeBook, happened),
+            FetchEvents.Authorized e => FetchPostings.FromEvent(e),
+            ChargeEvents.Accepted or ChargeEvents.Served => ChargePostings.FromEvent(book as ChargeBook, evt),
 
             // The two channels of a cross-chain transfer post its amounts.
-            ITransferEvent => Nothing,
-            ChannelListEvents.PayerListed or ChannelListEvents.PayeeAdmitted or ChannelListEvents.PayeeReleased or ChannelListEvents.CreditLimited => Nothing,
-            ChannelListEvents.MoneyMoved e => new Posting(
+            ITransferEvent => Empty,
+            ChannelListEvents.PayerListed or ChannelListEvents.PayeeAdmitted or ChannelListEvents.PayeeReleased or ChannelListEvents.CreditLimitSet => Empty,
+            ChannelListEvents.ExternalPaymentRecorded e => new Posting(
                 null,
-                Entry.Of(
+                Entry.Create(
                     e.Memo ?? e.Reference ?? (e.IsReceived ? "received" : "paid"),
-                    Entry.Move(
+                    Entry.Transfer(
                         LineKind.Settled,
                         e.Amount.Currency,
                         e.IsReceived ? e.Amount.MicroUnits : -(Int128)e.Amount.MicroUnits,
@@ -68,14 +68,14 @@ internal static class Postings
                     )
                 )
             ),
-            ChargedPayerEvents.Listed or ChargedPayerEvents.Removed or LedgerEvents.RoundClosed or LedgerEvents.RoundPublished => Nothing,
+            ChargedPayerEvents.Listed or ChargedPayerEvents.Removed or LedgerEvents.RoundClosed or LedgerEvents.RoundPublished => Empty,
             _ => book switch
             {
-                PayeeBook payee => PayeePostings.Of(payee, happened),
-                PayerBook payer => PayerPostings.Of(payer, happened),
-                IntentBook intent => Of(intent, happened),
-                ChargeBook charge => ChargePostings.Of(charge, happened),
-                FetchBook fetch => FetchPostings.Of(fetch, happened),
+                PayeeBook payee => PayeePostings.FromEvent(payee, evt),
+                PayerBook payer => PayerPostings.FromEvent(payer, evt),
+                IntentBook intent => FromEvent(intent, evt),
+                ChargeBook charge => ChargePostings.FromEvent(charge, evt),
+                FetchBook fetch => FetchPostings.FromEvent(fetch, evt),
                 _ => null,
             },
         };
@@ -84,15 +84,15 @@ internal static class Postings
     /// Returns the posting for a transaction event. Only the fee is posted, even for a reverted transaction. The transferred amount is posted from the
     /// submitter's own events.
     /// </summary>
-    private static Posting? Of(IntentBook intent, object happened) =>
-        happened switch
+    private static Posting? FromEvent(IntentBook intent, object evt) =>
+        evt switch
         {
             ChainEvents.Signed => new Posting(intent),
             ChainEvents.Executed e when e.FeeWei <= (BigInteger)Int128.MaxValue => new Posting(
                 null,
-                Entry.Of(e.IntentId, Entry.Move(LineKind.Fee, Entry.Wei, (Int128)e.FeeWei, Account.Gas(intent.ChainId), Account.Wallet(intent.ChainId)))
+                Entry.Create(e.IntentId, Entry.Transfer(LineKind.Fee, Entry.Wei, (Int128)e.FeeWei, Account.Gas(intent.ChainId), Account.Wallet(intent.ChainId)))
             ),
-            ChainEvents.Rejected => Nothing,
+            ChainEvents.Rejected => Empty,
             _ => null,
         };
 }

@@ -22,11 +22,11 @@ internal sealed record RoundState
     /// Returns the start of the next round, given the time <paramref name="first"/> of the first payment that no round covers. Each period has at most one
     /// round. If the payment's period already has a round, the result is the period after the latest round.
     /// </summary>
-    public long StartOf(DateTimeOffset first, TimeSpan period)
+    public long GetRoundStart(DateTimeOffset first, TimeSpan period)
     {
         var periodMs = (long)period.TotalMilliseconds;
-        var own = first.ToUnixTimeMilliseconds() / periodMs * periodMs;
-        return own > LastStartMs ? own : ((LastStartMs / periodMs) + 1) * periodMs;
+        var periodStart = first.ToUnixTimeMilliseconds() / periodMs * periodMs;
+        return periodStart > LastStartMs ? periodStart : ((LastStartMs / periodMs) + 1) * periodMs;
     }
 
     /// <summary>
@@ -39,7 +39,7 @@ internal sealed record RoundState
     }
 
     /// <summary>Formats the start of a round's period as the round's name.</summary>
-    public static string NameOf(long startMs) => DateTimeOffset.FromUnixTimeMilliseconds(startMs).ToString(Format, CultureInfo.InvariantCulture);
+    public static string FormatName(long startMs) => DateTimeOffset.FromUnixTimeMilliseconds(startMs).ToString(Format, CultureInfo.InvariantCulture);
 
     /// <summary>Parses a round's name and returns the start of its period in Unix milliseconds, or null if the name is invalid.</summary>
     public static long? Parse(string name) =>
@@ -47,12 +47,12 @@ internal sealed record RoundState
             ? start.ToUnixTimeMilliseconds()
             : null;
 
-    public RoundState Apply(object happened) =>
-        happened switch
+    public RoundState Apply(object evt) =>
+        evt switch
         {
             LedgerEvents.RoundClosed e => this with { LastStartMs = e.StartMs, Through = e.Through, Unpublished = Unpublished.Add(e) },
             LedgerEvents.RoundPublished e => this with { Unpublished = Unpublished.RemoveAll(u => u.StartMs == e.StartMs) },
-            _ => throw new ArgumentException($"Unexpected event {happened.GetType().Name} for settlement rounds.", nameof(happened)),
+            _ => throw new ArgumentException($"Unexpected event {evt.GetType().Name} for settlement rounds.", nameof(evt)),
         };
 }
 

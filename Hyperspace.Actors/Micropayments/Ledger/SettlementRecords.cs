@@ -28,7 +28,7 @@ public static class SettlementRecords
     /// <summary>The maximum number of parts in one round.</summary>
     public const int MaxParts = 64;
 
-    private const int MaxPeerId = 128;
+    private const int MaxPeerIdLength = 128;
 
     // The maximum age of a round when it is first received.
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(7);
@@ -38,10 +38,10 @@ public static class SettlementRecords
     /// </summary>
     internal static RecordTopic<ReceivedSettlement> Topic { get; } = new(Validate);
 
-    private static Validation Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReceivedSettlement? heard)
+    private static Validation Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReceivedSettlement? received)
     {
-        heard = Read(data, now, out _);
-        return heard is not null && (topic == Topics.Settlements || topic == Topics.SettlementsFor(RoundState.NameOf((long)heard.Content.RoundMs)))
+        received = Read(data, now, out _);
+        return received is not null && (topic == Topics.Settlements || topic == Topics.SettlementsFor(RoundState.FormatName((long)received.Content.RoundMs)))
             ? Validation.Accept
             : Validation.Reject;
     }
@@ -95,10 +95,10 @@ public static class SettlementRecords
     }
 
     /// <summary>Creates the set of settlement records that is replicated between neighbors.</summary>
-    internal static ReplicatedSet Set(Akka.Actor.IActorRef consumer) =>
-        new("settlements", Topics.Settlements, MaxAge, Fits, new GossipRate(PerTrusted: 2 * MaxParts, PerStranger: MaxParts), consumer);
+    internal static ReplicatedSet CreateReplicatedSet(Akka.Actor.IActorRef consumer) =>
+        new("settlements", Topics.Settlements, MaxAge, IsValid, new GossipRate(PerTrusted: 2 * MaxParts, PerStranger: MaxParts), consumer);
 
-    private static bool Fits(SignedEnvelope envelope, DateTimeOffset now) => envelope.Bytes.Length <= MaxBytes && Read(envelope, now, out _) is not null;
+    private static bool IsValid(SignedEnvelope envelope, DateTimeOffset now) => envelope.Bytes.Length <= MaxBytes && Read(envelope, now, out _) is not null;
 
     private static ReceivedSettlement? Read(SignedEnvelope envelope, DateTimeOffset now, out string reason)
     {
@@ -120,11 +120,11 @@ public static class SettlementRecords
         }
 
         var author = envelope.Author.ToString();
-        reason = Objection(author, settlement, now) ?? "";
+        reason = ValidateContent(author, settlement, now) ?? "";
         return reason.Length == 0 ? new ReceivedSettlement(author, envelope.Time, settlement, envelope) : null;
     }
 
-    private static string? Objection(string author, Settlement settlement, DateTimeOffset now)
+    private static string? ValidateContent(string author, Settlement settlement, DateTimeOffset now)
     {
         var nowMs = (ulong)now.ToUnixTimeMilliseconds();
         if (
@@ -141,18 +141,18 @@ public static class SettlementRecords
             return $"a round must have 1 to {MaxParts} parts with 1 to {MaxLines} lines each";
         }
 
-        var named = new HashSet<(string, string)>(settlement.Lines.Count);
+        var seen = new HashSet<(string, string)>(settlement.Lines.Count);
         foreach (var line in settlement.Lines)
         {
             if (
-                line.Counterparty.Length > MaxPeerId
+                line.Counterparty.Length > MaxPeerIdLength
                 || !PeerId.TryParse(line.Counterparty, out var peer)
                 || peer.ToString() != line.Counterparty
                 || line.Counterparty == author
                 || !Currency.TryParse(line.Currency, out _)
                 || line.NetMicro == long.MinValue
                 || line.PositionMicro == long.MinValue
-                || !named.Add((line.Counterparty, line.Currency))
+                || !seen.Add((line.Counterparty, line.Currency))
             )
             {
                 return "each line must have a unique, valid counterparty and currency, and the counterparty cannot be the author";

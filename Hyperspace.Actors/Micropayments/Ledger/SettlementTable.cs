@@ -5,39 +5,39 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Stores this peer's rounds and the settlements received from other peers. The table retains the newest <see cref="MaxOfKnown"/> parts per counterparty, and
-/// the last <see cref="MaxOfStrangers"/> parts from all strangers combined. Received settlements never change a balance.
+/// Stores this peer's rounds and the settlements received from other peers. The table retains the newest <see cref="MaxPartsPerCounterparty"/> parts per counterparty, and
+/// the last <see cref="MaxStrangerParts"/> parts from all strangers combined. Received settlements never change a balance.
 /// </summary>
 internal sealed class SettlementTable(LedgerFile file, string self)
 {
     /// <summary>The maximum number of parts retained per author that has an account in this ledger.</summary>
-    public const int MaxOfKnown = 64;
+    public const int MaxPartsPerCounterparty = 64;
 
     /// <summary>The maximum total number of parts retained from authors that have no account in this ledger.</summary>
-    public const int MaxOfStrangers = 256;
+    public const int MaxStrangerParts = 256;
 
     /// <summary>The maximum number of this peer's rounds in one query result.</summary>
     public const int MaxRounds = 16;
 
     /// <summary>The maximum number of received parts in one query result.</summary>
-    public const int MaxHeard = 64;
+    public const int MaxReceivedParts = 64;
 
     /// <summary>Stores a received settlement. If the same author, round and part is already stored, the most recently signed version wins.</summary>
-    public void Keep(ReceivedSettlement heard)
+    public void Store(ReceivedSettlement received)
     {
         using var transaction = file.Connection.BeginTransaction();
-        var known = file.Number("SELECT count(*) FROM balances WHERE account = $account", ("$account", Account.Peer(heard.Author).Name)) > 0;
+        var known = file.QueryInt64("SELECT count(*) FROM balances WHERE account = $account", ("$account", Account.Peer(received.Author).Name)) > 0;
         file.Execute(
             """
             INSERT INTO heard VALUES ($author, $start, $part, $wall, (SELECT coalesce(max(arrival), 0) + 1 FROM heard), $known, $settlement)
             ON CONFLICT (author, start_ms, part) DO UPDATE SET wall_ms = $wall, known = $known, settlement = $settlement WHERE $wall > wall_ms
             """,
-            ("$author", heard.Author),
-            ("$start", (long)heard.Content.RoundMs),
-            ("$part", (long)heard.Content.Part),
-            ("$wall", (long)heard.Time.WallMs),
+            ("$author", received.Author),
+            ("$start", (long)received.Content.RoundMs),
+            ("$part", (long)received.Content.Part),
+            ("$wall", (long)received.Time.WallMs),
             ("$known", known ? 1 : 0),
-            ("$settlement", Google.Protobuf.MessageExtensions.ToByteArray(heard.Content))
+            ("$settlement", Google.Protobuf.MessageExtensions.ToByteArray(received.Content))
         );
         if (known)
         {
@@ -46,15 +46,15 @@ internal sealed class SettlementTable(LedgerFile file, string self)
                 DELETE FROM heard WHERE author = $author AND (start_ms, part) NOT IN (
                   SELECT start_ms, part FROM heard WHERE author = $author ORDER BY start_ms DESC, part LIMIT $max)
                 """,
-                ("$author", heard.Author),
-                ("$max", MaxOfKnown)
+                ("$author", received.Author),
+                ("$max", MaxPartsPerCounterparty)
             );
         }
         else
         {
             file.Execute(
                 "DELETE FROM heard WHERE known = 0 AND arrival NOT IN (SELECT arrival FROM heard WHERE known = 0 ORDER BY arrival DESC LIMIT $max)",
-                ("$max", MaxOfStrangers)
+                ("$max", MaxStrangerParts)
             );
         }
 
@@ -64,9 +64,9 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     /// <summary>Returns the local and received settlements for one round or for the latest rounds, with their pairwise comparison.</summary>
     public LedgerSettlements Read(long? startMs)
     {
-        var own = Own(startMs);
-        var heard = Heard(startMs);
-        return new LedgerSettlements(own, heard, Compare([.. own, .. heard]));
+        var local = ReadLocal(startMs);
+        var received = ReadReceived(startMs);
+        return new LedgerSettlements(local, received, Compare([.. local, .. received]));
     }
 
     /// <summary>
@@ -92,16 +92,16 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         }
 
         var pairs = new List<SettlementPair>();
-        var told = new HashSet<(string, string, string, string)>();
+        var paired = new HashSet<(string, string, string, string)>();
         foreach (var key in order)
         {
             var mirror = (key.Round, key.Counterparty, key.Author, key.Currency);
-            if (told.Contains(mirror) || !rounds.Contains((key.Round, key.Counterparty)))
+            if (paired.Contains(mirror) || !rounds.Contains((key.Round, key.Counterparty)))
             {
                 continue;
             }
 
-            told.Add(key);
+            paired.Add(key);
             var line = lines[key];
             var other = lines.GetValueOrDefault(mirror);
             pairs.Add(
@@ -121,62 +121,62 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     }
 
     /// <summary>Converts one of this peer's rounds to the view that is returned to callers.</summary>
-    public static SettlementView View(string self, LedgerEvents.RoundClosed round, bool published) =>
+    public static SettlementView ToView(string self, LedgerEvents.RoundClosed round, bool published) =>
         new(
             self,
-            RoundState.NameOf(round.StartMs),
-            [.. round.Lines.Take(SettlementRecords.MaxLines).Select(l => Line(l.Counterparty, l.Currency, l.NetMicro, l.PositionMicro))],
+            RoundState.FormatName(round.StartMs),
+            [.. round.Lines.Take(SettlementRecords.MaxLines).Select(l => ToLineView(l.Counterparty, l.Currency, l.NetMicro, l.PositionMicro))],
             published
         );
 
-    private static bool IsMirror(LedgerAmount amount, LedgerAmount? other) => LedgerPage.Parse(amount.Units) + LedgerPage.Parse(other?.Units ?? "0") == 0;
+    private static bool IsMirror(LedgerAmount amount, LedgerAmount? other) => LedgerPage.ParseAmount(amount.Units) + LedgerPage.ParseAmount(other?.Units ?? "0") == 0;
 
-    private List<SettlementView> Own(long? startMs)
+    private List<SettlementView> ReadLocal(long? startMs)
     {
-        using var command = file.Command(
+        using var command = file.CreateCommand(
             "SELECT event, published FROM rounds WHERE $start < 0 OR start_ms = $start ORDER BY start_ms DESC LIMIT $limit",
             ("$start", startMs ?? -1),
             ("$limit", MaxRounds)
         );
         using var reader = command.ExecuteReader();
-        var own = new List<SettlementView>();
+        var local = new List<SettlementView>();
         while (reader.Read())
         {
-            own.Add(View(self, LedgerJournal.Closed(reader.GetFieldValue<byte[]>(0)), reader.GetInt64(1) > 0));
+            local.Add(ToView(self, LedgerJournal.ParseRoundClosed(reader.GetFieldValue<byte[]>(0)), reader.GetInt64(1) > 0));
         }
 
-        return own;
+        return local;
     }
 
-    private List<SettlementView> Heard(long? startMs)
+    private List<SettlementView> ReadReceived(long? startMs)
     {
-        using var command = file.Command(
+        using var command = file.CreateCommand(
             """
             SELECT author, start_ms, settlement FROM heard WHERE $start < 0 OR start_ms = $start
             ORDER BY known DESC, start_ms DESC, author, part LIMIT $limit
             """,
             ("$start", startMs ?? -1),
-            ("$limit", MaxHeard)
+            ("$limit", MaxReceivedParts)
         );
         using var reader = command.ExecuteReader();
-        var heard = new List<SettlementView>();
+        var received = new List<SettlementView>();
         while (reader.Read())
         {
             var settlement = Settlement.Parser.ParseFrom(reader.GetFieldValue<byte[]>(2));
-            heard.Add(
+            received.Add(
                 new SettlementView(
                     reader.GetString(0),
-                    RoundState.NameOf(reader.GetInt64(1)),
-                    [.. settlement.Lines.Select(l => Line(l.Counterparty, l.Currency, l.NetMicro, l.PositionMicro))],
+                    RoundState.FormatName(reader.GetInt64(1)),
+                    [.. settlement.Lines.Select(l => ToLineView(l.Counterparty, l.Currency, l.NetMicro, l.PositionMicro))],
                     Published: true
                 )
             );
         }
 
-        return heard;
+        return received;
     }
 
-    private static SettlementLineView Line(string counterparty, string currency, long netMicro, long positionMicro) =>
+    private static SettlementLineView ToLineView(string counterparty, string currency, long netMicro, long positionMicro) =>
         new(
             counterparty,
             new LedgerAmount(netMicro.ToString(CultureInfo.InvariantCulture), currency),

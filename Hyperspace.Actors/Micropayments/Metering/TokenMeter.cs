@@ -45,7 +45,7 @@ internal abstract record MeteredEvent
 /// <param name="channelId">The channel that pays for the stream.</param>
 /// <param name="payerId">The payer's ID.</param>
 /// <param name="streamId">The stream's request ID.</param>
-/// <param name="costOf">A function that returns the total cost of the first n tokens.</param>
+/// <param name="getCost">A function that returns the total cost of the first n tokens.</param>
 /// <param name="timeout">The maximum time to wait for a voucher.</param>
 /// <param name="allowance">The payer's spending limit for this stream, or null to allow the entire balance.</param>
 /// <param name="time">The time provider.</param>
@@ -55,7 +55,7 @@ internal sealed class TokenMeter(
     ChannelId channelId,
     PayerId payerId,
     string streamId,
-    Func<long, Amount> costOf,
+    Func<long, Amount> getCost,
     TimeSpan timeout,
     StreamAllowance? allowance,
     TimeProvider time,
@@ -65,30 +65,30 @@ internal sealed class TokenMeter(
     /// <summary>
     /// The maximum number of tokens that are paid for in one step. This limit bounds the payer's loss from a crash between payment and delivery.
     /// </summary>
-    public const int MaxBatch = 64;
+    public const int MaxBatchSize = 64;
 
     private long _paid;
 
     /// <summary>Meters the stream until the queue is completed, the stream is stopped, or cancellation is requested.</summary>
     public async IAsyncEnumerable<MeteredEvent> RunAsync(ChannelReader<string> tokens, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var held = new List<string>(MaxBatch);
-        while (held.Count > 0 || await tokens.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
+        var buffered = new List<string>(MaxBatchSize);
+        while (buffered.Count > 0 || await tokens.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
         {
-            while (held.Count < MaxBatch && tokens.TryRead(out var token))
+            while (buffered.Count < MaxBatchSize && tokens.TryRead(out var token))
             {
-                held.Add(token);
+                buffered.Add(token);
             }
 
-            if (held.Count == 0)
+            if (buffered.Count == 0)
             {
                 continue;
             }
 
-            var allowed = allowance is null ? held.Count : Affordable(allowance.Limit, held.Count);
+            var allowed = allowance is null ? buffered.Count : CountAffordable(allowance.Limit, buffered.Count);
             if (allowed == 0)
             {
-                var required = costOf(_paid + 1);
+                var required = getCost(_paid + 1);
                 yield return new MeteredEvent.AllowanceNeeded(required);
                 if (!await allowance!.WaitAsync(required, timeout, time, cancellationToken).ConfigureAwait(false))
                 {
@@ -104,8 +104,8 @@ internal sealed class TokenMeter(
             {
                 case VoucherAccepted accepted:
                     _paid += count;
-                    yield return new MeteredEvent.Paid(held[..count], _paid, costOf(_paid), accepted.Accepted, accepted.Spent);
-                    held.RemoveRange(0, count);
+                    yield return new MeteredEvent.Paid(buffered[..count], _paid, getCost(_paid), accepted.Accepted, accepted.Spent);
+                    buffered.RemoveRange(0, count);
                     break;
                 case VoucherRefused { Code: ErrorCodes.PaymentInsufficient, Required: { } required, Channel: { } standing }:
                     yield return new MeteredEvent.VoucherNeeded(required, standing.Accepted, standing.Deposit);
@@ -139,7 +139,7 @@ internal sealed class TokenMeter(
         var reply = await MeterAsync(count).ConfigureAwait(false);
         if (count > 1 && reply is VoucherRefused { Code: ErrorCodes.PaymentInsufficient, Channel: { } standing })
         {
-            var affordable = Math.Max(1, Affordable(costOf(_paid) + (standing.Accepted - standing.Spent), count - 1));
+            var affordable = Math.Max(1, CountAffordable(getCost(_paid) + (standing.Accepted - standing.Spent), count - 1));
             return (await MeterAsync(affordable).ConfigureAwait(false), affordable);
         }
 
@@ -148,22 +148,22 @@ internal sealed class TokenMeter(
 
     private Task<object> MeterAsync(int count) =>
         AskAsync(
-            new MeteringCommands.Meter(channelId, payerId, streamId, costOf(_paid), costOf(_paid + count)) { Tool = tool },
+            new MeteringCommands.Meter(channelId, payerId, streamId, getCost(_paid), getCost(_paid + count)) { Tool = tool },
             ChannelLimits.AskTimeout,
             CancellationToken.None
         );
 
     /// <summary>
-    /// Returns the largest number of additional tokens, up to <paramref name="most"/>, that keeps the stream's cost within <paramref name="limit"/>. Cost is
+    /// Returns the largest number of additional tokens, up to <paramref name="max"/>, that keeps the stream's cost within <paramref name="limit"/>. Cost is
     /// monotonic, so this method uses a binary search.
     /// </summary>
-    private int Affordable(Amount limit, int most)
+    private int CountAffordable(Amount limit, int max)
     {
         var low = 0;
-        while (low < most)
+        while (low < max)
         {
-            var middle = (low + most + 1) / 2;
-            (low, most) = costOf(_paid + middle) <= limit ? (middle, most) : (low, middle - 1);
+            var middle = (low + max + 1) / 2;
+            (low, max) = getCost(_paid + middle) <= limit ? (middle, max) : (low, middle - 1);
         }
 
         return low;
@@ -185,15 +185,15 @@ internal sealed class TokenMeter(
         new(
             reply switch
             {
-                VoucherRefused refused => Late(new Refusal(refused.Code, refused.Message)),
-                Refusal refusal => Late(refusal),
+                VoucherRefused refused => AddTimeoutDetail(new Refusal(refused.Code, refused.Message)),
+                Refusal refusal => AddTimeoutDetail(refusal),
                 _ => new Refusal(ErrorCodes.Internal, $"Unexpected reply from the channel: {reply.GetType().Name}."),
             },
             _paid,
-            costOf(_paid)
+            getCost(_paid)
         );
 
-    private Refusal Late(Refusal refusal) =>
+    private Refusal AddTimeoutDetail(Refusal refusal) =>
         refusal.Code == ErrorCodes.PaymentInsufficient
             ? refusal with
             {

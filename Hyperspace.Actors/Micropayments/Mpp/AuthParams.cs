@@ -33,23 +33,23 @@ internal static class AuthParams
     {
         var found = new List<IReadOnlyDictionary<string, string>>();
         Dictionary<string, string>? current = null;
-        var at = 0;
+        var position = 0;
         while (true)
         {
-            SkipBlanksAndCommas(header, ref at);
-            if (at == header.Length)
+            SkipBlanksAndCommas(header, ref position);
+            if (position == header.Length)
             {
                 return found;
             }
 
-            var token = Token(header, ref at);
-            var afterToken = at;
-            SkipBlanks(header, ref at);
-            if (at < header.Length && header[at] == '=')
+            var token = ReadToken(header, ref position);
+            var afterToken = position;
+            SkipBlanks(header, ref position);
+            if (position < header.Length && header[position] == '=')
             {
-                at++;
-                SkipBlanks(header, ref at);
-                var value = Value(header, ref at);
+                position++;
+                SkipBlanks(header, ref position);
+                var value = ReadValue(header, ref position);
                 if (current is not null && !current.TryAdd(token, value))
                 {
                     throw new FormatException($"Duplicate parameter '{token}'.");
@@ -64,9 +64,9 @@ internal static class AuthParams
                     found.Add(current);
                 }
 
-                if (at > afterToken)
+                if (position > afterToken)
                 {
-                    PassToken68(header, ref at);
+                    SkipToken68(header, ref position);
                 }
             }
         }
@@ -92,49 +92,49 @@ internal static class AuthParams
         text.Append('"');
     }
 
-    private static string Value(string text, ref int at)
+    private static string ReadValue(string text, ref int position)
     {
-        if (at < text.Length && text[at] == '"')
+        if (position < text.Length && text[position] == '"')
         {
-            at++;
-            return Quoted(text, ref at);
+            position++;
+            return ReadQuoted(text, ref position);
         }
 
-        var start = at;
-        while (at < text.Length && text[at] is not (',' or ' ' or '\t'))
+        var start = position;
+        while (position < text.Length && text[position] is not (',' or ' ' or '\t'))
         {
-            at++;
+            position++;
         }
 
-        return text[start..at];
+        return text[start..position];
     }
 
-    private static string Quoted(string text, ref int at)
+    private static string ReadQuoted(string text, ref int position)
     {
         var value = new StringBuilder();
-        while (at < text.Length)
+        while (position < text.Length)
         {
-            var c = text[at++];
+            var c = text[position++];
             if (c == '"')
             {
                 return value.ToString();
             }
 
-            if (c != '\\' || at == text.Length)
+            if (c != '\\' || position == text.Length)
             {
                 value.Append(c);
                 continue;
             }
 
-            c = text[at++];
+            c = text[position++];
             if (
                 c == 'u'
-                && at + 4 <= text.Length
-                && ushort.TryParse(text.AsSpan(at, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var unit)
+                && position + 4 <= text.Length
+                && ushort.TryParse(text.AsSpan(position, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var unit)
             )
             {
                 value.Append((char)unit);
-                at += 4;
+                position += 4;
             }
             else
             {
@@ -145,21 +145,21 @@ internal static class AuthParams
         throw new FormatException("A quoted parameter is missing its closing quote.");
     }
 
-    private static string Token(string text, ref int at)
+    private static string ReadToken(string text, ref int position)
     {
-        var start = at;
-        while (at < text.Length && (char.IsAsciiLetterOrDigit(text[at]) || "!#$%&'*+-.^_`|~".Contains(text[at], StringComparison.Ordinal)))
+        var start = position;
+        while (position < text.Length && (char.IsAsciiLetterOrDigit(text[position]) || "!#$%&'*+-.^_`|~".Contains(text[position], StringComparison.Ordinal)))
         {
-            at++;
+            position++;
         }
 
-        return at > start ? text[start..at] : throw new FormatException($"Expected a parameter name at position {start}.");
+        return position > start ? text[start..position] : throw new FormatException($"Expected a parameter name at position {start}.");
     }
 
     /// <summary>Skips a <c>token68</c> value, which a scheme can use instead of parameters and which ends the challenge (RFC 9110, section 11.2).</summary>
-    private static void PassToken68(string text, ref int at)
+    private static void SkipToken68(string text, ref int position)
     {
-        var end = at;
+        var end = position;
         while (end < text.Length && (char.IsAsciiLetterOrDigit(text[end]) || "-._~+/".Contains(text[end], StringComparison.Ordinal)))
         {
             end++;
@@ -171,25 +171,25 @@ internal static class AuthParams
             end++;
         }
 
-        if (padding > at && (end == text.Length || text[end] == ','))
+        if (padding > position && (end == text.Length || text[end] == ','))
         {
-            at = end;
+            position = end;
         }
     }
 
-    private static void SkipBlanks(string text, ref int at)
+    private static void SkipBlanks(string text, ref int position)
     {
-        while (at < text.Length && text[at] is ' ' or '\t')
+        while (position < text.Length && text[position] is ' ' or '\t')
         {
-            at++;
+            position++;
         }
     }
 
-    private static void SkipBlanksAndCommas(string text, ref int at)
+    private static void SkipBlanksAndCommas(string text, ref int position)
     {
-        while (at < text.Length && text[at] is ' ' or '\t' or ',')
+        while (position < text.Length && text[position] is ' ' or '\t' or ',')
         {
-            at++;
+            position++;
         }
     }
 }

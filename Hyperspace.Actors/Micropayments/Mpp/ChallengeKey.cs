@@ -33,13 +33,13 @@ internal sealed class ChallengeKey(ReadOnlyMemory<byte> secret)
     }
 
     /// <summary>Returns a copy of the challenge with its computed ID.</summary>
-    public MppChallenge Issue(MppChallenge challenge) => challenge with { Id = IdOf(challenge) };
+    public MppChallenge Issue(MppChallenge challenge) => challenge with { Id = ComputeId(challenge) };
 
     /// <summary>Returns whether the challenge was issued with this key and is unmodified.</summary>
-    public bool IsOwn(MppChallenge challenge) =>
-        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(IdOf(challenge)), Encoding.UTF8.GetBytes(challenge.Id));
+    public bool Verify(MppChallenge challenge) =>
+        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(ComputeId(challenge)), Encoding.UTF8.GetBytes(challenge.Id));
 
-    private string IdOf(MppChallenge c) =>
+    private string ComputeId(MppChallenge c) =>
         Base64Url.EncodeToString(
             HMACSHA256.HashData(secret.Span, Encoding.UTF8.GetBytes(string.Join('|', c.Realm, c.Method, c.Intent, c.Request, c.Expires, c.Digest, c.Opaque)))
         );

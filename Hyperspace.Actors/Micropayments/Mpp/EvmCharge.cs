@@ -24,7 +24,7 @@ internal static class EvmCharge
     /// <param name="token">The 20-byte address of the token contract.</param>
     /// <param name="recipient">The recipient's 20-byte address.</param>
     /// <param name="units">The amount, in token units.</param>
-    public static JsonObject Request(ulong chainId, ReadOnlySpan<byte> token, ReadOnlySpan<byte> recipient, ulong units) =>
+    public static JsonObject CreateRequest(ulong chainId, ReadOnlySpan<byte> token, ReadOnlySpan<byte> recipient, ulong units) =>
         new()
         {
             ["amount"] = units.ToString(CultureInfo.InvariantCulture),
@@ -39,21 +39,21 @@ internal static class EvmCharge
         };
 
     /// <summary>Computes the authorization nonce for a challenge as the draft defines it: keccak256(id ‖ realm).</summary>
-    public static byte[] NonceOf(string id, string realm) => Keccak256.Hash(Encoding.UTF8.GetBytes(id + realm));
+    public static byte[] ComputeNonce(string id, string realm) => Keccak256.Hash(Encoding.UTF8.GetBytes(id + realm));
 
     /// <summary>Computes the authorization nonce that mppx 0.13 and later use: the keccak256 hash of the JSON array of the ID and realm.</summary>
-    public static byte[] FramedNonceOf(string id, string realm) => Keccak256.Hash(Encoding.UTF8.GetBytes(CanonicalJson.Write(new JsonArray(id, realm))));
+    public static byte[] ComputeFramedNonce(string id, string realm) => Keccak256.Hash(Encoding.UTF8.GetBytes(CanonicalJson.Write(new JsonArray(id, realm))));
 
     /// <summary>Returns whether a nonce matches a challenge under either nonce scheme.</summary>
-    public static bool Answers(ReadOnlySpan<byte> nonce, MppChallenge challenge) =>
-        nonce.SequenceEqual(NonceOf(challenge.Id, challenge.Realm)) || nonce.SequenceEqual(FramedNonceOf(challenge.Id, challenge.Realm));
+    public static bool IsNonceForChallenge(ReadOnlySpan<byte> nonce, MppChallenge challenge) =>
+        nonce.SequenceEqual(ComputeNonce(challenge.Id, challenge.Realm)) || nonce.SequenceEqual(ComputeFramedNonce(challenge.Id, challenge.Realm));
 
     /// <summary>Creates the payload of a credential.</summary>
-    public static JsonObject Payload(SignedTransfer transfer) => transfer.ToJson("authorization");
+    public static JsonObject CreatePayload(SignedTransfer transfer) => transfer.ToJson("authorization");
 
     /// <summary>Parses the payload of a credential. Returns null if the payload is not a well-formed authorization.</summary>
     public static SignedTransfer? ReadPayload(JsonObject payload) =>
-        JsonObjectMembers.Of(payload, "type") == "authorization" ? SignedTransfer.Read(payload, JsonObjectMembers.Of(payload, "signature")) : null;
+        JsonObjectMembers.GetString(payload, "type") == "authorization" ? SignedTransfer.Read(payload, JsonObjectMembers.GetString(payload, "signature")) : null;
 }
 
 /// <summary>An EIP-3009 authorization and its 65-byte signature, as used by both MPP and x402.</summary>
@@ -83,13 +83,13 @@ internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadO
 
     /// <summary>Parses an authorization from JSON. Returns null if a member is missing or malformed.</summary>
     public static SignedTransfer? Read(JsonObject json, string? signature) =>
-        EvmText.TryBytes(JsonObjectMembers.Of(json, "from"), Secp256k1.AddressSize, out var from)
-        && EvmText.TryBytes(JsonObjectMembers.Of(json, "to"), Secp256k1.AddressSize, out var to)
-        && EvmText.TryUnits(JsonObjectMembers.Of(json, "value"), out var value)
-        && EvmText.TrySeconds(JsonObjectMembers.Of(json, "validAfter"), out var validAfter)
-        && EvmText.TrySeconds(JsonObjectMembers.Of(json, "validBefore"), out var validBefore)
-        && EvmText.TryBytes(JsonObjectMembers.Of(json, "nonce"), Keccak256.Size, out var nonce)
-        && EvmText.TryBytes(signature, Secp256k1.SignatureSize, out var signed)
+        EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "from"), Secp256k1.AddressSize, out var from)
+        && EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "to"), Secp256k1.AddressSize, out var to)
+        && EvmText.TryParseUnits(JsonObjectMembers.GetString(json, "value"), out var value)
+        && EvmText.TryParseSeconds(JsonObjectMembers.GetString(json, "validAfter"), out var validAfter)
+        && EvmText.TryParseSeconds(JsonObjectMembers.GetString(json, "validBefore"), out var validBefore)
+        && EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "nonce"), Keccak256.Size, out var nonce)
+        && EvmText.TryParseBytes(signature, Secp256k1.SignatureSize, out var signed)
             ? new SignedTransfer(new TransferAuthorization(from, to, value, validAfter, validBefore, nonce), signed)
             : null;
 }

@@ -13,15 +13,15 @@ internal static class EvmText
     private const string EvmNetwork = "eip155:";
 
     /// <summary>Returns the CAIP-2 identifier of a chain.</summary>
-    public static string Network(ulong chainId) => EvmNetwork + chainId.ToString(CultureInfo.InvariantCulture);
+    public static string FormatNetwork(ulong chainId) => EvmNetwork + chainId.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Returns a payer's did:pkh identifier, as used in the MPP source field.</summary>
-    public static string Source(ulong chainId, ReadOnlySpan<byte> address) => $"did:pkh:{Network(chainId)}:{Hex.Encode(address)}";
+    public static string FormatSource(ulong chainId, ReadOnlySpan<byte> address) => $"did:pkh:{FormatNetwork(chainId)}:{Hex.Encode(address)}";
 
     /// <summary>
     /// Parses <c>0x</c> followed by exactly <paramref name="size"/> bytes in hex. Case is ignored, because checksums only protect against human error.
     /// </summary>
-    public static bool TryBytes(string? text, int size, [NotNullWhen(true)] out byte[]? bytes)
+    public static bool TryParseBytes(string? text, int size, [NotNullWhen(true)] out byte[]? bytes)
     {
         bytes = null;
         if (text?.Length != 2 + (2 * size) || !Hex.TryParse(text, out var read))
@@ -34,7 +34,7 @@ internal static class EvmText
     }
 
     /// <summary>Parses an amount in token units: decimal digits without leading zeros, below 2^128.</summary>
-    public static bool TryUnits(string? text, out UInt128 units)
+    public static bool TryParseUnits(string? text, out UInt128 units)
     {
         units = 0;
         return text is { Length: >= 1 and <= 39 }
@@ -44,9 +44,9 @@ internal static class EvmText
     }
 
     /// <summary>Parses Unix seconds: decimal digits without leading zeros, below 2^63.</summary>
-    public static bool TrySeconds(string? text, out ulong seconds)
+    public static bool TryParseSeconds(string? text, out ulong seconds)
     {
-        var ok = TryUnits(text, out var units) && units <= long.MaxValue;
+        var ok = TryParseUnits(text, out var units) && units <= long.MaxValue;
         seconds = ok ? (ulong)units : 0;
         return ok;
     }

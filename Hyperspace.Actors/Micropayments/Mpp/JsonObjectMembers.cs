@@ -7,13 +7,13 @@ namespace Hyperspace.Actors.Micropayments.Mpp;
 internal static class JsonObjectMembers
 {
     /// <summary>Returns a string member, or null if the member is missing or is not a string.</summary>
-    public static string? Of(JsonObject json, string name) =>
+    public static string? GetString(JsonObject json, string name) =>
         json.TryGetPropertyValue(name, out var value) && value is JsonValue text && text.GetValueKind() == JsonValueKind.String
             ? text.GetValue<string>()
             : null;
 
     /// <summary>Returns an unsigned 64-bit integer member, or null if the member is missing or is not such an integer.</summary>
-    public static ulong? NumberOf(JsonObject json, string name) =>
+    public static ulong? GetUInt64(JsonObject json, string name) =>
         json.TryGetPropertyValue(name, out var value)
         && value is JsonValue number
         && number.GetValueKind() == JsonValueKind.Number

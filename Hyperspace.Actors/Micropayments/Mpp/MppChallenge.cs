@@ -16,7 +16,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
     /// <summary>The name of the authentication scheme.</summary>
     public const string Scheme = "Payment";
 
-    private const int MaxRequest = 16 * 1024;
+    private const int MaxRequestLength = 16 * 1024;
 
     /// <summary>A human-readable description of the payment.</summary>
     public string? Description { get; init; }
@@ -48,7 +48,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
     /// <summary>Parses the <c>Payment</c> challenges in <c>WWW-Authenticate</c> header values. Challenges of other schemes are skipped.</summary>
     /// <exception cref="FormatException">A header value cannot be parsed, or a challenge is missing a required parameter.</exception>
     public static IReadOnlyList<MppChallenge> ReadAll(IEnumerable<string> headers) =>
-        [.. headers.SelectMany(header => AuthParams.Read(header, Scheme)).Select(Of)];
+        [.. headers.SelectMany(header => AuthParams.Read(header, Scheme)).Select(FromParameters)];
 
     /// <summary>Converts the challenge to the JSON that a credential echoes.</summary>
     public JsonObject ToJson()
@@ -80,20 +80,20 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
             return null;
         }
 
-        var texts = json.ToDictionary(member => member.Key, member => member.Value!.GetValue<string>(), StringComparer.Ordinal);
-        return Required.All(texts.ContainsKey) && texts["request"].Length <= MaxRequest ? Of(texts) : null;
+        var parameters = json.ToDictionary(member => member.Key, member => member.Value!.GetValue<string>(), StringComparer.Ordinal);
+        return RequiredParameters.All(parameters.ContainsKey) && parameters["request"].Length <= MaxRequestLength ? FromParameters(parameters) : null;
     }
 
-    private static readonly string[] Required = ["id", "realm", "method", "intent", "request"];
+    private static readonly string[] RequiredParameters = ["id", "realm", "method", "intent", "request"];
 
-    private static MppChallenge Of(IReadOnlyDictionary<string, string> texts) =>
-        Array.Find(Required, name => !texts.ContainsKey(name)) is { } missing
+    private static MppChallenge FromParameters(IReadOnlyDictionary<string, string> parameters) =>
+        Array.Find(RequiredParameters, name => !parameters.ContainsKey(name)) is { } missing
             ? throw new FormatException($"The payment challenge is missing '{missing}'.")
-            : new MppChallenge(texts["id"], texts["realm"], texts["method"], texts["intent"], texts["request"])
+            : new MppChallenge(parameters["id"], parameters["realm"], parameters["method"], parameters["intent"], parameters["request"])
             {
-                Description = texts.GetValueOrDefault("description"),
-                Digest = texts.GetValueOrDefault("digest"),
-                Expires = texts.GetValueOrDefault("expires"),
-                Opaque = texts.GetValueOrDefault("opaque"),
+                Description = parameters.GetValueOrDefault("description"),
+                Digest = parameters.GetValueOrDefault("digest"),
+                Expires = parameters.GetValueOrDefault("expires"),
+                Opaque = parameters.GetValueOrDefault("opaque"),
             };
 }

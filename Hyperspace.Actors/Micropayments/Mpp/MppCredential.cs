@@ -34,6 +34,6 @@ internal sealed record MppCredential(MppChallenge Challenge, JsonObject Payload,
         && json["challenge"] is JsonObject echoed
         && MppChallenge.FromJson(echoed) is { } challenge
         && json["payload"] is JsonObject payload
-            ? new MppCredential(challenge, payload, JsonObjectMembers.Of(json, "source"))
+            ? new MppCredential(challenge, payload, JsonObjectMembers.GetString(json, "source"))
             : null;
 }

@@ -25,7 +25,7 @@ internal sealed record MppReceipt(string Method, string Reference, DateTimeOffse
             ["method"] = Method,
             ["reference"] = Reference,
             ["status"] = "success",
-            ["timestamp"] = Rfc3339(Timestamp),
+            ["timestamp"] = FormatRfc3339(Timestamp),
         };
         foreach (var (name, value) in Details)
         {
@@ -41,13 +41,13 @@ internal sealed record MppReceipt(string Method, string Reference, DateTimeOffse
     /// <summary>Parses a receipt from a header value. Returns null if the value is invalid.</summary>
     public static MppReceipt? Read(string header) =>
         CanonicalJson.FromBase64Url(header) is { } json
-        && JsonObjectMembers.Of(json, "status") == "success"
-        && JsonObjectMembers.Of(json, "method") is { } method
-        && JsonObjectMembers.Of(json, "reference") is { } reference
-        && DateTimeOffset.TryParse(JsonObjectMembers.Of(json, "timestamp"), CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind, out var timestamp)
+        && JsonObjectMembers.GetString(json, "status") == "success"
+        && JsonObjectMembers.GetString(json, "method") is { } method
+        && JsonObjectMembers.GetString(json, "reference") is { } reference
+        && DateTimeOffset.TryParse(JsonObjectMembers.GetString(json, "timestamp"), CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind, out var timestamp)
             ? new MppReceipt(method, reference, timestamp) { Details = json }
             : null;
 
     /// <summary>Formats a time as RFC 3339, in UTC with millisecond precision.</summary>
-    public static string Rfc3339(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+    public static string FormatRfc3339(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 }

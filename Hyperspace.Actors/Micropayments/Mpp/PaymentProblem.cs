@@ -12,7 +12,7 @@ internal sealed record PaymentProblem(string Kind, string Title, int Status, str
     /// <summary>The content type of a problem details response.</summary>
     public const string ContentType = "application/problem+json";
 
-    private const string Types = "https://paymentauth.org/problems/";
+    private const string TypePrefix = "https://paymentauth.org/problems/";
 
     /// <summary>Creates the problem for a request that has no payment.</summary>
     public static PaymentProblem Required(string detail) => new("payment-required", "Payment Required", 402, detail);
@@ -39,7 +39,7 @@ internal sealed record PaymentProblem(string Kind, string Title, int Status, str
     public JsonObject ToJson() =>
         new()
         {
-            ["type"] = Types + Kind,
+            ["type"] = TypePrefix + Kind,
             ["title"] = Title,
             ["status"] = Status,
             ["detail"] = Detail,

@@ -42,7 +42,7 @@ internal sealed record SessionProfile(string Method, ChannelDomain Domain)
     public static IReadOnlyList<SessionProfile> All { get; } = [new(EvmCharge.Method, ChannelDomain.Native), new("tempo", ChannelDomain.Legacy)];
 
     /// <summary>Returns the chain's escrow address for this profile, or null if the chain has no such escrow.</summary>
-    public ReadOnlyMemory<byte>? EscrowOf(ChainOptions chain) => Domain == ChannelDomain.Native ? chain.Escrow : chain.LegacyEscrow;
+    public ReadOnlyMemory<byte>? GetEscrow(ChainOptions chain) => Domain == ChannelDomain.Native ? chain.Escrow : chain.LegacyEscrow;
 }
 
 /// <summary>A streaming resource that is paid for through an MPP session.</summary>
@@ -85,15 +85,15 @@ internal sealed class SessionVerifier(
     private readonly string _realm = (options.PublicUrl ?? new Uri($"http://{options.Listen}")).Authority;
 
     /// <summary>Returns whether any configured chain has both a token in the specified currency and an escrow.</summary>
-    public bool Takes(Currency currency) => Offers(currency).Any();
+    public bool Accepts(Currency currency) => GetOffers(currency).Any();
 
     /// <summary>Creates a new challenge for each supported chain and session profile.</summary>
-    public IReadOnlyList<string> Ask(SessionRoute route)
+    public IReadOnlyList<string> CreateChallenges(SessionRoute route)
     {
         var opaque = CanonicalJson.ToBase64Url(new JsonObject { ["nonce"] = Base64Url.EncodeToString(random(NonceSize)), ["resource"] = route.Path });
         return
         [
-            .. Offers(route.UnitPrice.Currency)
+            .. GetOffers(route.UnitPrice.Currency)
                 .Select(offer =>
                     key.Issue(
                             new MppChallenge(
@@ -101,7 +101,7 @@ internal sealed class SessionVerifier(
                                 _realm,
                                 offer.Profile.Method,
                                 SessionProfile.Intent,
-                                RequestOf(offer.Chain, offer.Profile, offer.Escrow, route)
+                                EncodeRequest(offer.Chain, offer.Profile, offer.Escrow, route)
                             )
                             {
                                 Description = route.Description,
@@ -114,7 +114,7 @@ internal sealed class SessionVerifier(
     }
 
     /// <summary>Parses and validates a credential (<c>Authorization: Payment …</c>) for a route.</summary>
-    public (SessionCredential? Credential, PaymentProblem? Problem) Read(string header, SessionRoute route)
+    public (SessionCredential? Credential, PaymentProblem? Problem) ReadCredential(string header, SessionRoute route)
     {
         if (MppCredential.Read(header) is not { } credential)
         {
@@ -134,9 +134,9 @@ internal sealed class SessionVerifier(
 
         // A valid ID proves that the challenge's other parameters are unchanged since it was issued.
         if (
-            !key.IsOwn(challenge)
+            !key.Verify(challenge)
             || challenge.Realm != _realm
-            || JsonObjectMembers.Of(CanonicalJson.FromBase64Url(challenge.Opaque ?? "") ?? [], "resource") != route.Path
+            || JsonObjectMembers.GetString(CanonicalJson.FromBase64Url(challenge.Opaque ?? "") ?? [], "resource") != route.Path
         )
         {
             return (
@@ -148,11 +148,11 @@ internal sealed class SessionVerifier(
         var request = CanonicalJson.FromBase64Url(challenge.Request);
         if (
             request?["methodDetails"] is not JsonObject details
-            || JsonObjectMembers.NumberOf(details, "chainId") is not { } chainId
+            || JsonObjectMembers.GetUInt64(details, "chainId") is not { } chainId
             || chains.FirstOrDefault(c => c.ChainId == chainId) is not { } chain
-            || profile.EscrowOf(chain) is not { } escrow
-            || JsonObjectMembers.Of(details, "escrowContract") != Hex.Encode(escrow.Span)
-            || JsonObjectMembers.Of(request, "amount") != route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture)
+            || profile.GetEscrow(chain) is not { } escrow
+            || JsonObjectMembers.GetString(details, "escrowContract") != Hex.Encode(escrow.Span)
+            || JsonObjectMembers.GetString(request, "amount") != route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture)
         )
         {
             return (null, PaymentProblem.InvalidChallenge("The price or escrow has changed since the challenge was issued. Use the challenge in this response."));
@@ -160,8 +160,8 @@ internal sealed class SessionVerifier(
 
         var payload = credential.Payload;
         if (
-            ActionOf(JsonObjectMembers.Of(payload, "action")) is not { } action
-            || !EvmText.TryBytes(JsonObjectMembers.Of(payload, "channelId"), ChannelIds.Size, out var channelId)
+            ParseAction(JsonObjectMembers.GetString(payload, "action")) is not { } action
+            || !EvmText.TryParseBytes(JsonObjectMembers.GetString(payload, "channelId"), ChannelIds.Size, out var channelId)
         )
         {
             return (null, PaymentProblem.Malformed("The payload must have an action (open, topUp, voucher or close) and a 32-byte channelId."));
@@ -171,9 +171,9 @@ internal sealed class SessionVerifier(
         if (action != SessionAction.TopUp)
         {
             if (
-                !EvmText.TryUnits(JsonObjectMembers.Of(payload, "cumulativeAmount"), out var units)
+                !EvmText.TryParseUnits(JsonObjectMembers.GetString(payload, "cumulativeAmount"), out var units)
                 || units > Amount.MaxMicroUnits
-                || !EvmText.TryBytes(JsonObjectMembers.Of(payload, "signature"), Secp256k1.SignatureSize, out var signature)
+                || !EvmText.TryParseBytes(JsonObjectMembers.GetString(payload, "signature"), Secp256k1.SignatureSize, out var signature)
             )
             {
                 return (null, PaymentProblem.Malformed("The payload must have a cumulativeAmount in decimal digits and a 65-byte signature."));
@@ -190,7 +190,7 @@ internal sealed class SessionVerifier(
         return (new SessionCredential(challenge.Id, profile, chainId, action, ChannelIds.ToId(channelId), voucher), null);
     }
 
-    private static SessionAction? ActionOf(string? text) =>
+    private static SessionAction? ParseAction(string? text) =>
         text switch
         {
             "open" => SessionAction.Open,
@@ -200,15 +200,15 @@ internal sealed class SessionVerifier(
             _ => null,
         };
 
-    private IEnumerable<(ChainOptions Chain, SessionProfile Profile, ReadOnlyMemory<byte> Escrow)> Offers(Currency currency) =>
+    private IEnumerable<(ChainOptions Chain, SessionProfile Profile, ReadOnlyMemory<byte> Escrow)> GetOffers(Currency currency) =>
         from chain in chains
         where chain.Token.Currency == currency.Code
         from profile in SessionProfile.All
-        let escrow = profile.EscrowOf(chain)
+        let escrow = profile.GetEscrow(chain)
         where escrow is not null
         select (chain, profile, escrow.Value);
 
-    private string RequestOf(ChainOptions chain, SessionProfile profile, ReadOnlyMemory<byte> escrow, SessionRoute route)
+    private string EncodeRequest(ChainOptions chain, SessionProfile profile, ReadOnlyMemory<byte> escrow, SessionRoute route)
     {
         var details = new JsonObject { ["chainId"] = chain.ChainId, ["escrowContract"] = Hex.Encode(escrow.Span) };
         if (route.ChannelId is { } channelId)

@@ -18,22 +18,22 @@ internal static class StreamEvents
 
     /// <summary>Formats the event that pauses the stream until the client POSTs a voucher for <paramref name="required"/>.</summary>
     public static string NeedVoucher(ChannelId channelId, Amount required, Amount accepted, Amount deposit) =>
-        Event(
+        FormatEvent(
             "payment-need-voucher",
             new JsonObject
             {
                 ["channelId"] = channelId.Value,
-                ["requiredCumulative"] = Digits(required),
-                ["acceptedCumulative"] = Digits(accepted),
-                ["deposit"] = Digits(deposit),
+                ["requiredCumulative"] = FormatAmount(required),
+                ["acceptedCumulative"] = FormatAmount(accepted),
+                ["deposit"] = FormatAmount(deposit),
             }
         );
 
     /// <summary>Formats the final event of a stream, which contains the receipt.</summary>
-    public static string Receipt(MppReceipt receipt) => Event("payment-receipt", receipt.ToJson());
+    public static string Receipt(MppReceipt receipt) => FormatEvent("payment-receipt", receipt.ToJson());
 
     /// <summary>Formats the event that ends a stream with an error.</summary>
-    public static string Error(string code, string message) => Event("error", new JsonObject { ["code"] = code, ["detail"] = message });
+    public static string Error(string code, string message) => FormatEvent("error", new JsonObject { ["code"] = code, ["detail"] = message });
 
     /// <summary>Creates a receipt with the payee's view of a channel's accepted and spent amounts.</summary>
     /// <param name="credential">The credential that the receipt responds to.</param>
@@ -41,15 +41,15 @@ internal static class StreamEvents
     /// <param name="spent">The part of the accepted amount that has been spent.</param>
     /// <param name="tokens">The number of tokens that the stream delivered, or null if the receipt is not for a stream.</param>
     /// <param name="now">The current time.</param>
-    public static MppReceipt ReceiptOf(SessionCredential credential, Amount accepted, Amount spent, long? tokens, DateTimeOffset now)
+    public static MppReceipt CreateReceipt(SessionCredential credential, Amount accepted, Amount spent, long? tokens, DateTimeOffset now)
     {
         var details = new JsonObject
         {
             ["intent"] = SessionProfile.Intent,
             ["challengeId"] = credential.ChallengeId,
             ["channelId"] = credential.ChannelId.Value,
-            ["acceptedCumulative"] = Digits(accepted),
-            ["spent"] = Digits(spent),
+            ["acceptedCumulative"] = FormatAmount(accepted),
+            ["spent"] = FormatAmount(spent),
         };
         if (tokens is { } units)
         {
@@ -59,7 +59,7 @@ internal static class StreamEvents
         return new MppReceipt(credential.Profile.Method, credential.ChannelId.Value, now) { Details = details };
     }
 
-    private static string Event(string name, JsonObject data) => $"event: {name}\ndata: {data.ToJsonString()}\n\n";
+    private static string FormatEvent(string name, JsonObject data) => $"event: {name}\ndata: {data.ToJsonString()}\n\n";
 
-    private static string Digits(Amount amount) => amount.MicroUnits.ToString(CultureInfo.InvariantCulture);
+    private static string FormatAmount(Amount amount) => amount.MicroUnits.ToString(CultureInfo.InvariantCulture);
 }

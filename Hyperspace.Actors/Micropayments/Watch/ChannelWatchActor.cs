@@ -13,15 +13,15 @@ namespace Hyperspace.Actors.Micropayments.Watch;
 /// </summary>
 internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
 {
-    private const int AtOnce = 16;
+    private const int MaxConcurrentChecks = 16;
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
     private readonly IReadOnlyActorRegistry _registry;
     private readonly PayerId _self;
-    private readonly ChannelWatch _watch;
+    private readonly ChannelWatchPolicy _watch;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
-    public ChannelWatchActor(IReadOnlyActorRegistry registry, PayerId self, ChannelWatch watch)
+    public ChannelWatchActor(IReadOnlyActorRegistry registry, PayerId self, ChannelWatchPolicy watch)
     {
         _registry = registry;
         _self = self;
@@ -49,20 +49,20 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
             return new Checked("the channel list did not respond.");
         }
 
-        foreach (var some in totals.Receiving.Where(channel => channel is { OnChain: true, Phase: not ChannelPhase.Closed }).Chunk(AtOnce))
+        foreach (var batch in totals.Receiving.Where(channel => channel is { OnChain: true, Phase: not ChannelPhase.Closed }).Chunk(MaxConcurrentChecks))
         {
-            await Task.WhenAll(some.Select(channel => LookAsync(channel.ChannelId)));
+            await Task.WhenAll(batch.Select(channel => CheckChannelAsync(channel.ChannelId)));
         }
 
         return new Checked(null);
     }
 
     /// <summary>Checks one channel and logs any failure, so that the remaining channels are still checked.</summary>
-    private async Task LookAsync(ChannelId channelId)
+    private async Task CheckChannelAsync(ChannelId channelId)
     {
         try
         {
-            var problem = await ActAsync(channelId);
+            var problem = await SettleOrCloseAsync(channelId);
             if (problem is not null)
             {
                 _log.Warning("Failed to check or settle channel {0}: {1}", channelId, problem.Message);
@@ -74,7 +74,7 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
         }
     }
 
-    private async Task<Refusal?> ActAsync(ChannelId channelId)
+    private async Task<Refusal?> SettleOrCloseAsync(ChannelId channelId)
     {
         var channels = await _registry.GetAsync<ActorKeys.PayeeChannels>();
         if (await channels.Ask<object>(new PayeeChannelCommands.Refresh(channelId), AskTimeout) is not PayeeChannelView channel)
@@ -84,12 +84,12 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
 
         switch (_watch.Decide(channel))
         {
-            case WatchStep.Close:
+            case ChannelWatchAction.Close:
                 return await channels.Ask<object>(new PayeeChannelCommands.Close(channelId, _self, null), AskTimeout) as Refusal;
-            case WatchStep.Settle:
+            case ChannelWatchAction.Settle:
                 return
                     await channels.Ask<object>(new PayeeChannelCommands.GetHighestVoucher(channelId), AskTimeout) is HighestVoucher highest
-                    && ChannelWatch.Settle(highest) is { } submit
+                    && ChannelWatchPolicy.CreateSettleCommand(highest) is { } submit
                     ? await (await _registry.GetAsync<ActorKeys.Chain>()).Ask<object>(submit, AskTimeout) as Refusal
                     : null;
             default:

@@ -33,7 +33,7 @@ internal static class X402Headers
         {
             return
                 StrictJson.ParseNode(Convert.FromBase64String(header), CanonicalJson.Strict) is JsonObject json
-                && JsonObjectMembers.NumberOf(json, "x402Version") == (ulong)version
+                && JsonObjectMembers.GetUInt64(json, "x402Version") == (ulong)version
                 ? json
                 : null;
         }
@@ -72,7 +72,7 @@ internal sealed record X402Requirements(
         new()
         {
             ["scheme"] = Scheme,
-            ["network"] = EvmText.Network(ChainId),
+            ["network"] = EvmText.FormatNetwork(ChainId),
             ["amount"] = Units.ToString(CultureInfo.InvariantCulture),
             ["asset"] = Hex.Encode(Token.Span),
             ["payTo"] = Hex.Encode(PayTo.Span),
@@ -82,18 +82,18 @@ internal sealed record X402Requirements(
 
     /// <summary>Parses payment requirements. Returns null if they are invalid or this peer does not support them.</summary>
     public static X402Requirements? Read(JsonObject json) =>
-        JsonObjectMembers.Of(json, "scheme") == Scheme
-        && JsonObjectMembers.Of(json, "network") is { } network
+        JsonObjectMembers.GetString(json, "scheme") == Scheme
+        && JsonObjectMembers.GetString(json, "network") is { } network
         && network.StartsWith("eip155:", StringComparison.Ordinal)
-        && EvmText.TrySeconds(network["eip155:".Length..], out var chainId)
-        && EvmText.TryUnits(JsonObjectMembers.Of(json, "amount"), out var units)
-        && EvmText.TryBytes(JsonObjectMembers.Of(json, "asset"), Secp256k1.AddressSize, out var token)
-        && EvmText.TryBytes(JsonObjectMembers.Of(json, "payTo"), Secp256k1.AddressSize, out var payTo)
-        && JsonObjectMembers.NumberOf(json, "maxTimeoutSeconds") is { } seconds
+        && EvmText.TryParseSeconds(network["eip155:".Length..], out var chainId)
+        && EvmText.TryParseUnits(JsonObjectMembers.GetString(json, "amount"), out var units)
+        && EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "asset"), Secp256k1.AddressSize, out var token)
+        && EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "payTo"), Secp256k1.AddressSize, out var payTo)
+        && JsonObjectMembers.GetUInt64(json, "maxTimeoutSeconds") is { } seconds
         && json["extra"] is JsonObject extra
-        && JsonObjectMembers.Of(extra, "name") is { } name
-        && JsonObjectMembers.Of(extra, "version") is { } version
-        && (JsonObjectMembers.Of(extra, "assetTransferMethod") ?? TransferMethod) == TransferMethod
+        && JsonObjectMembers.GetString(extra, "name") is { } name
+        && JsonObjectMembers.GetString(extra, "version") is { } version
+        && (JsonObjectMembers.GetString(extra, "assetTransferMethod") ?? TransferMethod) == TransferMethod
             ? new X402Requirements(chainId, units, token, payTo, seconds, name, version)
             : null;
 
@@ -135,12 +135,12 @@ internal sealed record X402PaymentRequired(string Url, string Description, strin
     public static X402PaymentRequired? Read(string header) =>
         X402Headers.Read(header) is { } json
         && json["resource"] is JsonObject resource
-        && JsonObjectMembers.Of(resource, "url") is { } url
+        && JsonObjectMembers.GetString(resource, "url") is { } url
         && json["accepts"] is JsonArray accepts
             ? new X402PaymentRequired(
                 url,
-                JsonObjectMembers.Of(resource, "description") ?? "",
-                JsonObjectMembers.Of(json, "error") ?? "",
+                JsonObjectMembers.GetString(resource, "description") ?? "",
+                JsonObjectMembers.GetString(json, "error") ?? "",
                 [.. accepts.OfType<JsonObject>().Select(X402Requirements.Read).OfType<X402Requirements>()]
             )
             : null;
@@ -185,14 +185,14 @@ internal sealed record X402Payment(string? Url, X402Requirements Accepted, Signe
         && X402Requirements.Read(accepted) is { } requirements
         && json["payload"] is JsonObject payload
         && payload["authorization"] is JsonObject authorization
-        && SignedTransfer.Read(authorization, JsonObjectMembers.Of(payload, "signature")) is { } transfer
-        && TryUrl(json["resource"], out var url)
+        && SignedTransfer.Read(authorization, JsonObjectMembers.GetString(payload, "signature")) is { } transfer
+        && TryGetUrl(json["resource"], out var url)
             ? new X402Payment(url, requirements, transfer)
             : null;
 
-    private static bool TryUrl(JsonNode? resource, out string? url)
+    private static bool TryGetUrl(JsonNode? resource, out string? url)
     {
-        url = resource is JsonObject named ? JsonObjectMembers.Of(named, "url") : null;
+        url = resource is JsonObject named ? JsonObjectMembers.GetString(named, "url") : null;
         return resource is null || url is not null;
     }
 }
@@ -219,7 +219,7 @@ internal sealed record X402Settled(ulong ChainId, ReadOnlyMemory<byte> Payer, ul
         {
             ["success"] = ErrorReason is null,
             ["transaction"] = "",
-            ["network"] = isVersion1 ? X402Version1.NetworkOf(ChainId) : EvmText.Network(ChainId),
+            ["network"] = isVersion1 ? X402Version1.GetNetworkName(ChainId) : EvmText.FormatNetwork(ChainId),
             ["payer"] = Hex.Encode(Payer.Span),
         };
         json[ErrorReason is null ? "amount" : "errorReason"] = ErrorReason ?? Units.ToString(CultureInfo.InvariantCulture);

@@ -20,7 +20,7 @@ internal static class X402Version1
     private const int Version = 1;
 
     // Version 1 clients support only these networks.
-    private static readonly Dictionary<ulong, string> Names = new()
+    private static readonly Dictionary<ulong, string> NetworkNames = new()
     {
         [8453] = "base",
         [84532] = "base-sepolia",
@@ -40,7 +40,7 @@ internal static class X402Version1
     };
 
     /// <summary>Returns a chain's version 1 network name. A chain without one gets its version 2 identifier, which clients report as unknown.</summary>
-    public static string NetworkOf(ulong chainId) => Names.GetValueOrDefault(chainId, EvmText.Network(chainId));
+    public static string GetNetworkName(ulong chainId) => NetworkNames.GetValueOrDefault(chainId, EvmText.FormatNetwork(chainId));
 
     /// <summary>
     /// Adds the payment requirements to the body of a 402 response. Unnamed chains are omitted if any chain has a name, because one unknown network makes
@@ -48,14 +48,14 @@ internal static class X402Version1
     /// </summary>
     public static void AddTo(JsonObject body, X402PaymentRequired required)
     {
-        var named = required.Accepts.Where(a => Names.ContainsKey(a.ChainId)).ToList();
+        var named = required.Accepts.Where(a => NetworkNames.ContainsKey(a.ChainId)).ToList();
         body["x402Version"] = Version;
         body["error"] = required.Error;
         body["accepts"] = new JsonArray([
             .. (named.Count > 0 ? named : required.Accepts).Select(a => new JsonObject
             {
                 ["scheme"] = X402Requirements.Scheme,
-                ["network"] = NetworkOf(a.ChainId),
+                ["network"] = GetNetworkName(a.ChainId),
                 ["maxAmountRequired"] = a.Units.ToString(CultureInfo.InvariantCulture),
                 ["resource"] = required.Url,
                 ["description"] = required.Description,
@@ -71,11 +71,11 @@ internal static class X402Version1
     /// <summary>Parses a payment and returns its network name and authorization. Returns null if the payment is malformed.</summary>
     public static (string Network, SignedTransfer Transfer)? Read(string header) =>
         X402Headers.Read(header, Version) is { } json
-        && JsonObjectMembers.Of(json, "scheme") == X402Requirements.Scheme
-        && JsonObjectMembers.Of(json, "network") is { } network
+        && JsonObjectMembers.GetString(json, "scheme") == X402Requirements.Scheme
+        && JsonObjectMembers.GetString(json, "network") is { } network
         && json["payload"] is JsonObject payload
         && payload["authorization"] is JsonObject authorization
-        && SignedTransfer.Read(authorization, JsonObjectMembers.Of(payload, "signature")) is { } transfer
+        && SignedTransfer.Read(authorization, JsonObjectMembers.GetString(payload, "signature")) is { } transfer
             ? (network, transfer)
             : null;
 }

@@ -150,7 +150,7 @@ internal static class CapabilityRecords
     }
 
     /// <summary>Returns this peer's payment terms.</summary>
-    public static PaymentTerms TermsOf(PeerIdentity identity, PeerOptions options) => MutualCredit.TermsOf(identity, options);
+    public static PaymentTerms TermsOf(PeerIdentity identity, PeerOptions options) => MutualCredit.GetTerms(identity, options);
 
     /// <summary>Creates a signed envelope for a record.</summary>
     public static SignedEnvelope Seal(PeerIdentity identity, CapabilityRecord record, HybridTime time) =>

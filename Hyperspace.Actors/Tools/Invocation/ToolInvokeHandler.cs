@@ -277,7 +277,7 @@ internal sealed partial class ToolInvokeHandler(
 
     private static byte[] Refused(VoucherRefused refused)
     {
-        var standing = refused.Channel is { } channel ? ChannelRpc.Standing(channel) : null;
+        var standing = refused.Channel is { } channel ? ChannelRpc.ToStanding(channel) : null;
         return Frame(
             new ToolInvocationFrame
             {

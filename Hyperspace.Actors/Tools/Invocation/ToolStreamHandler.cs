@@ -338,7 +338,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
             return new Refusal(ErrorCodes.ChannelNotFound, "This peer does not accept payments.");
         }
 
-        if (!ChannelIds.IsText(message.ChannelId.Value))
+        if (!ChannelIds.IsValidId(message.ChannelId.Value))
         {
             return new Refusal(ErrorCodes.ChannelNotFound, "Invalid channel id in the voucher: expected 32 bytes.");
         }

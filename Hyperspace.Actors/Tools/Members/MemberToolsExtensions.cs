@@ -28,7 +28,7 @@ internal static class MemberToolsExtensions
         builder.WithShardedEntities<CallerActor>(
             "callers",
             (system, _, _) => _ => ActorProps.Create(() => new CallerActor(PeerCluster.For(system)!)),
-            message => message is ICallCommand call && !ChannelIds.IsText(call.EntityId) ? call.EntityId : null
+            message => message is ICallCommand call && !ChannelIds.IsValidId(call.EntityId) ? call.EntityId : null
         );
 
     /// <summary>

@@ -99,10 +99,10 @@ internal static class SaleResponses
         var authorization = charge.Authorization;
         var reference = paymentId[(paymentId.LastIndexOf(':') + 1)..];
         var settled = new X402Settled(authorization.ChainId, Convert.FromHexString(authorization.From.AsSpan(2)), authorization.Value.MicroUnits);
-        var receipt = charge.Wire switch
+        var receipt = charge.Protocol switch
         {
-            PaymentWire.Mpp => (MppReceipt.Header, new MppReceipt(EvmCharge.Method, reference, now).ToHeader()),
-            PaymentWire.X402 => (X402Headers.Response, settled.ToHeader()),
+            PaymentProtocol.Mpp => (MppReceipt.Header, new MppReceipt(EvmCharge.Method, reference, now).ToHeader()),
+            PaymentProtocol.X402 => (X402Headers.Response, settled.ToHeader()),
             _ => (X402Version1.Response, settled.ToHeader(isVersion1: true)),
         };
         return new SaleResponse(200, [("Cache-Control", "private"), receipt], Json, body);
@@ -116,7 +116,7 @@ internal static class SaleResponses
     public static (string, string) GivenBack(VerifiedCharge charge)
     {
         var authorization = charge.Authorization;
-        var isVersion1 = charge.Wire == PaymentWire.X402Version1;
+        var isVersion1 = charge.Protocol == PaymentProtocol.X402Version1;
         var told = new X402Settled(authorization.ChainId, Convert.FromHexString(authorization.From.AsSpan(2)), 0) { ErrorReason = X402Settled.ToolFailed };
         return (isVersion1 ? X402Version1.Response : X402Headers.Response, told.ToHeader(isVersion1));
     }

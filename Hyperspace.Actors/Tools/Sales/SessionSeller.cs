@@ -28,7 +28,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
     private int _running;
 
     /// <summary>Returns whether streams can be paid for in the tool's currency.</summary>
-    public bool Takes(ToolDefinition definition) => desk.Takes(definition.Price.Currency);
+    public bool Takes(ToolDefinition definition) => desk.Accepts(definition.Price.Currency);
 
     public async Task<SaleResponse> ServeAsync(RegisteredTool tool, SaleRequest request, CancellationToken cancellationToken)
     {
@@ -38,7 +38,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
             definition.GetCost(1),
             definition.GetCost(SuggestedTokens),
             definition.Description,
-            request.PaymentSession is [var hinted] && ChannelIds.IsText(hinted) ? new ChannelId(hinted) : null
+            request.PaymentSession is [var hinted] && ChannelIds.IsValidId(hinted) ? new ChannelId(hinted) : null
         );
         var given = request.Authorization.Where(MppCredential.IsPayment).ToList();
         if (given is not [var header])
@@ -55,7 +55,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
                 );
         }
 
-        var (credential, problem) = desk.Read(header, route);
+        var (credential, problem) = desk.ReadCredential(header, route);
         if (credential is null)
         {
             return Ask(route, problem!);
@@ -94,7 +94,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         };
     }
 
-    private SaleResponse Ask(SessionRoute route, PaymentProblem problem) => SaleResponses.PaymentRequired(problem, desk.Ask(route));
+    private SaleResponse Ask(SessionRoute route, PaymentProblem problem) => SaleResponses.PaymentRequired(problem, desk.CreateChallenges(route));
 
     /// <summary>Opens the channel from its on-chain state and applies the credential's action. Returns the updated channel or a refusal.</summary>
     private async Task<object> ApplyAsync(SessionCredential credential)
@@ -126,7 +126,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
 
     private SaleResponse Receipt(SessionCredential credential, PayeeChannelView view)
     {
-        var receipt = StreamEvents.ReceiptOf(credential, view.Accepted, view.Spent, tokens: null, time.GetUtcNow());
+        var receipt = StreamEvents.CreateReceipt(credential, view.Accepted, view.Spent, tokens: null, time.GetUtcNow());
         return new SaleResponse(
             200,
             [("Cache-Control", "private"), (MppReceipt.Header, receipt.ToHeader())],
@@ -217,7 +217,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
             yield return StreamEvents.Error(reason[..Math.Max(0, reason.IndexOf(':', StringComparison.Ordinal))], reason);
         }
 
-        yield return StreamEvents.Receipt(StreamEvents.ReceiptOf(credential, accepted, spent, tokens, time.GetUtcNow()));
+        yield return StreamEvents.Receipt(StreamEvents.CreateReceipt(credential, accepted, spent, tokens, time.GetUtcNow()));
     }
 
     // Ignores the request's cancellation: the voucher may already be persisted, so its outcome must be awaited.

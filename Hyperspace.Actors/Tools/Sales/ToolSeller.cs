@@ -24,7 +24,7 @@ internal sealed partial class ToolSeller(
     ToolCatalog catalog,
     ChargeVerifier desk,
     SessionSeller sessions,
-    PayerFunds funds,
+    PayerBalanceCache funds,
     IReadOnlyActorRegistry registry,
     OutcomeCache outcomes,
     PaidRuns runs,
@@ -81,18 +81,18 @@ internal sealed partial class ToolSeller(
         }
 
         var definition = tool.Definition;
-        if (definition.Price.IsZero || !desk.Takes(definition.Price.Currency))
+        if (definition.Price.IsZero || !desk.Accepts(definition.Price.Currency))
         {
             return SaleResponses.Refused(new Refusal(ErrorCodes.ToolNotFound, $"'{definition.Name}' is not sold over HTTP. Call it from a peer session."));
         }
 
         if (
-            request.IdempotencyKeys is not ([] or [{ Length: >= 1 and <= ChargeState.MaxIdempotencyKey }])
+            request.IdempotencyKeys is not ([] or [{ Length: >= 1 and <= ChargeState.MaxIdempotencyKeyLength }])
             || request.IdempotencyKeys.Any(key => key.Any(c => c is < '!' or > '~'))
         )
         {
             return SaleResponses.Refused(
-                new Refusal(ErrorCodes.InvalidParams, $"Invalid Idempotency-Key: expected a single header with 1 to {ChargeState.MaxIdempotencyKey} visible ASCII characters.")
+                new Refusal(ErrorCodes.InvalidParams, $"Invalid Idempotency-Key: expected a single header with 1 to {ChargeState.MaxIdempotencyKeyLength} visible ASCII characters.")
             );
         }
 
@@ -137,7 +137,7 @@ internal sealed partial class ToolSeller(
         };
 
         async ValueTask<SaleResponse?> ObjectionAsync() =>
-            charge.TooLate is { } late ? Ask(late)
+            charge.ExpiryProblem is { } late ? Ask(late)
             : await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false) is { } unready
                 ? SaleResponses.Refused(unready with { Code = ErrorCodes.PeerUnreachable })
             : runs.IsFull
@@ -148,7 +148,7 @@ internal sealed partial class ToolSeller(
 
         SaleResponse Ask(PaymentProblem why, params IEnumerable<(string, string)> headers)
         {
-            var asked = SaleResponses.PaymentRequired(why, desk.Ask(route, why.Detail));
+            var asked = SaleResponses.PaymentRequired(why, desk.CreateChallenge(route, why.Detail));
             return asked with { Headers = [.. asked.Headers, .. headers] };
         }
     }
@@ -172,12 +172,12 @@ internal sealed partial class ToolSeller(
         var authorization = charge.Authorization;
         try
         {
-            var held = await funds.OfAsync(authorization.ChainId, authorization.Value.Currency, authorization.From).ConfigureAwait(false);
+            var held = await funds.GetBalanceAsync(authorization.ChainId, authorization.Value.Currency, authorization.From).ConfigureAwait(false);
 
             // An x402 payment is fully visible on chain, but the challenge in an MPP credential is not.
             var accept = new ChargeCommands.Accept(authorization.PayerKey, authorization, fingerprint, idempotencyKey, held)
             {
-                IsSecret = charge.Wire == PaymentWire.Mpp,
+                IsSecret = charge.Protocol == PaymentProtocol.Mpp,
                 Tool = tool,
             };
             return await registry.Get<ActorKeys.Charges>().Ask<object>(accept, AcceptTimeout).ConfigureAwait(false);

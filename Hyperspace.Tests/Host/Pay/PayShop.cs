@@ -67,7 +67,7 @@ internal sealed class PayShop : IAsyncDisposable
             builder =>
                 builder
                     .WithActors((system, registry, _) => registry.Register<ActorKeys.Chain>(system.ActorOf(chain.Props)))
-                    .WithCharges(set!, new ChargeTimes { CheckInterval = TimeSpan.FromMilliseconds(100), Await = TimeSpan.FromMilliseconds(100) }),
+                    .WithCharges(set!, new ChargeTimeouts { CheckInterval = TimeSpan.FromMilliseconds(100), ConfirmationTimeout = TimeSpan.FromMilliseconds(100) }),
             options: own => set = own with { RefundsFailedCalls = refunds, Chains = [Payer.Chain], Pay = options?.Invoke(pay) ?? pay }
         );
         var shop = new PayShop(engine, chain);
@@ -150,7 +150,7 @@ internal sealed class PayShop : IAsyncDisposable
                     registry,
                     TimeProvider.System
                 ),
-                new PayerFunds(Chain, TimeProvider.System),
+                new PayerBalanceCache(Chain, TimeProvider.System),
                 registry,
                 outcomes,
                 new PaidRuns(outcomes, TimeProvider.System, _ => { }),

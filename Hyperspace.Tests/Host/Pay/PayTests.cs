@@ -37,7 +37,7 @@ public sealed class PayTests : IAsyncLifetime
         var challenge = Assert.Single(MppChallenge.ReadAll([response.Challenge()]));
         Assert.Equal(("shop.example", "evm", "charge", "Says it again – twice"), (challenge.Realm, challenge.Method, challenge.Intent, challenge.Description));
         var request = CanonicalJson.FromBase64Url(challenge.Request)!;
-        Assert.Equal(("1000", Hex.Encode(PayShop.PayTo)), (JsonObjectMembers.Of(request, "amount"), JsonObjectMembers.Of(request, "recipient")));
+        Assert.Equal(("1000", Hex.Encode(PayShop.PayTo)), (JsonObjectMembers.GetString(request, "amount"), JsonObjectMembers.GetString(request, "recipient")));
         var required = X402PaymentRequired.Read(response.Required())!;
         Assert.Equal(("http://shop.example/pay/echo", (UInt128)1000), (required.Url, required.Accepts[0].Units));
     }
@@ -72,7 +72,7 @@ public sealed class PayTests : IAsyncLifetime
         Assert.Equal("private", mpp.Headers.CacheControl!.ToString());
         var receipt = MppReceipt.Read(mpp.Headers.GetValues("Payment-Receipt").Single())!;
         var answered = MppChallenge.ReadAll([asked.Challenge()]).Single();
-        Assert.Equal(("evm", Hex.Encode(EvmCharge.NonceOf(answered.Id, answered.Realm))), (receipt.Method, receipt.Reference));
+        Assert.Equal(("evm", Hex.Encode(EvmCharge.ComputeNonce(answered.Id, answered.Realm))), (receipt.Method, receipt.Reference));
         using var body = JsonDocument.Parse(await mpp.Content.ReadAsStringAsync());
         Assert.Equal(
             ("run 1", "hello"),

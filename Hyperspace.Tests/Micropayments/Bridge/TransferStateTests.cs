@@ -112,7 +112,7 @@ public class TransferStateTests
         Assert.Contains("chain 808080", failed.Reason, StringComparison.Ordinal);
         Assert.Equal(
             (TransferStep.Failed, 600UL),
-            (state.Apply(failed).Transfers[new("0xaa")].View().Step, state.Apply(failed).Transfers[new("0xaa")].View().Moved.MicroUnits)
+            (state.Apply(failed).Transfers[new("0xaa")].ToView().Step, state.Apply(failed).Transfers[new("0xaa")].ToView().Moved.MicroUnits)
         );
         Assert.IsType<TransferEvents.Failed>(TransferState.Observe(state.Transfers[new("0xaa")], [Channel("0xdd", 808080, 5, 0) with { OnChain = false }]));
     }

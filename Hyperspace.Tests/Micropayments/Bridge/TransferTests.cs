@@ -126,10 +126,10 @@ public sealed class TransferTests
                 builder =>
                     builder
                         .WithChains(new ChainPollingOptions { PollInterval = TimeSpan.FromMilliseconds(50) })
-                        .WithMicropayments(new PayerTimes { MinBackoff = TimeSpan.FromMilliseconds(50), MaxBackoff = TimeSpan.FromMilliseconds(200) })
+                        .WithMicropayments(new PayerTimeouts { MinBackoff = TimeSpan.FromMilliseconds(50), MaxBackoff = TimeSpan.FromMilliseconds(200) })
                         .WithChannelsOnChain(
                             new PeerOptions { DataDirectory = "", Chains = options },
-                            new ChannelWatch { Interval = TimeSpan.FromMilliseconds(200) },
+                            new ChannelWatchPolicy { Interval = TimeSpan.FromMilliseconds(200) },
                             TimeSpan.FromMilliseconds(100)
                         ),
                 services => services.AddSingleton(identity).AddSingleton(network.Join(identity.PeerId)).AddChains(),

@@ -34,7 +34,7 @@ public class CallRefundsTests
         var restored = (
             (PayeeChannelSnapshot)ChannelJournal.Format.FromBytes("payee-snapshot:1", ChannelJournal.Format.ToBytes(new PayeeChannelSnapshot(state)))
         ).State;
-        Assert.Equal([1, 2], restored.View("a").RequestRefund!);
+        Assert.Equal([1, 2], restored.ToView("a").RequestRefund!);
         Assert.Equal((100UL, 0UL), (restored.CallRefundsMicro, restored.ServedMicro));
     }
 
@@ -59,10 +59,10 @@ public class CallRefundsTests
     {
         var state = Done(Paid, Paid.Decide(new PayeeChannelCommands.Delivered(ChannelPair.ChannelId, "a")));
         state = Done(state, state.Decide(ChannelPair.Accept("b", 160, 60)));
-        Assert.True(state.Covers(Refund("b", 60)));
+        Assert.True(state.IsRefundCovered(Refund("b", 60)));
         state = Done(state, state.Decide(Refund("b", 60)));
-        Assert.True(state.Covers(Refund("c", 40)));
-        Assert.False(state.Covers(Refund("c", 41)));
+        Assert.True(state.IsRefundCovered(Refund("c", 40)));
+        Assert.False(state.IsRefundCovered(Refund("c", 41)));
     }
 
     [Fact]
@@ -74,27 +74,27 @@ public class CallRefundsTests
         Assert.Equal((false, false), Run(Done(ChannelPair.OpenPayee, ChannelPair.OpenPayee.Decide(ChannelPair.Accept("a", 100, 100)))));
         Assert.Equal((false, false), Run(Done(Paid, Paid.Decide(new PayeeChannelCommands.Delivered(ChannelPair.ChannelId, "a")))));
 
-        static (bool Running, bool Lost) Run(PayeeChannelState state) => (state.View("a").RequestRunning, state.View("a").RequestLost);
+        static (bool Running, bool Lost) Run(PayeeChannelState state) => (state.ToView("a").RequestRunning, state.ToView("a").RequestLost);
     }
 
     [Fact]
     public void Refund_is_awaited_across_a_restart_until_the_payee_grants_or_denies_it()
     {
         var payer = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("a", 100, 100));
-        Assert.Null(payer.Await("a", null));
+        Assert.Null(payer.DecideAwaitRefund("a", null));
         payer = payer.Apply(payer.Resolve("a", accepted: true)!);
-        payer = payer.Apply(payer.Await("a", new SessionId("s"))!);
-        Assert.Null(payer.Await("a", null));
+        payer = payer.Apply(payer.DecideAwaitRefund("a", new SessionId("s"))!);
+        Assert.Null(payer.DecideAwaitRefund("a", null));
         var restored = (
             (PayerChannelSnapshot)ChannelJournal.Format.FromBytes("payer-snapshot:1", ChannelJournal.Format.ToBytes(new PayerChannelSnapshot(payer)))
         ).State;
         Assert.Equal(new SessionId("s"), Assert.Single(restored.AwaitedRefunds).Value);
 
-        Assert.Null(restored.Deny("a", new ChannelStanding { Known = true, RequestRunning = true }));
-        Assert.Empty(restored.Apply(restored.Deny("a", new ChannelStanding { Known = true })!).AwaitedRefunds);
+        Assert.Null(restored.DecideRefundDenied("a", new ChannelStanding { Known = true, RequestRunning = true }));
+        Assert.Empty(restored.Apply(restored.DecideRefundDenied("a", new ChannelStanding { Known = true })!).AwaitedRefunds);
         var refund = new CallRefund
         {
-            ChannelId = ByteString.CopyFrom(ChannelIds.Of(ChannelPair.Terms)),
+            ChannelId = ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms)),
             RequestId = "a",
             AmountMicro = 100,
             Currency = "USDC",
@@ -117,7 +117,7 @@ public class CallRefundsTests
         ).State;
         Assert.Equal(Enumerable.Range(3, ChannelLimits.MaxLastPaid).Select(n => $"{n}"), restored.LastPaid.Select(paid => paid.RequestId));
 
-        var standing = new ChannelStanding { Known = true, ChannelId = ByteString.CopyFrom(ChannelIds.Of(ChannelPair.Terms)) };
+        var standing = new ChannelStanding { Known = true, ChannelId = ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms)) };
         Assert.False(restored.MayHaveMissedRefunds(standing));
         Assert.True(restored.MayHaveMissedRefunds(new ChannelStanding(standing) { CallRefundsMicro = 10 }));
         Assert.True(restored.MayHaveMissedRefunds(new ChannelStanding(standing) { RequestRunning = true }));
@@ -132,7 +132,7 @@ public class CallRefundsTests
         var payer = ChannelPair
             .OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("a", 100, 100))
             .Apply(new PayerChannelEvents.Resolved("a", Accepted: true));
-        var (id, highest) = (ByteString.CopyFrom(ChannelIds.Of(ChannelPair.Terms)), ChannelPair.Voucher(100 + lost));
+        var (id, highest) = (ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms)), ChannelPair.Voucher(100 + lost));
         var standing = new ChannelStanding
         {
             ChannelId = id,
@@ -168,7 +168,7 @@ public class CallRefundsTests
         another.Salt = ChannelPair.Bytes(1, 32);
         var refund = new CallRefund
         {
-            ChannelId = ByteString.CopyFrom(ChannelIds.Of(ChannelPair.Terms)),
+            ChannelId = ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms)),
             RequestId = "a",
             AmountMicro = 100,
             Currency = "USDC",
@@ -183,13 +183,13 @@ public class CallRefundsTests
         var taken = followed.Decide(refund, ByteString.Empty, new SessionId("s"))!;
         Assert.Equal(ChannelPair.ChannelId, taken.EarlierChannelId);
         followed = followed.Apply(taken);
-        Assert.Equal((0UL, 100UL, 0UL), (followed.Used[0].AcceptedMicro, followed.Used[0].CallRefundsMicro, followed.CallRefundsMicro));
-        Assert.Equal((0UL, 100UL), followed.OutcomeOf("a") is { } outcome ? (outcome.Cost.MicroUnits, outcome.Refunded.MicroUnits) : default);
+        Assert.Equal((0UL, 100UL, 0UL), (followed.EarlierChannels[0].AcceptedMicro, followed.EarlierChannels[0].CallRefundsMicro, followed.CallRefundsMicro));
+        Assert.Equal((0UL, 100UL), followed.GetOutcome("a") is { } outcome ? (outcome.Cost.MicroUnits, outcome.Refunded.MicroUnits) : default);
         var restored = (
             (PayerChannelSnapshot)ChannelJournal.Format.FromBytes("payer-snapshot:1", ChannelJournal.Format.ToBytes(new PayerChannelSnapshot(followed)))
         ).State;
-        Assert.Equal(followed.History().Channels, restored.History().Channels);
-        Assert.Equal(followed.OutcomeOf("a"), restored.OutcomeOf("a"));
+        Assert.Equal(followed.GetHistory().Channels, restored.GetHistory().Channels);
+        Assert.Equal(followed.GetOutcome("a"), restored.GetOutcome("a"));
         Assert.Null(restored.Decide(refund, ByteString.Empty, new SessionId("s")));
     }
 

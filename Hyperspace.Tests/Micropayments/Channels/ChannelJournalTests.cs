@@ -84,8 +84,8 @@ public class ChannelJournalTests
             ),
             "0a01701202380518ac0220c8012802320201023a0a0a0171100218c801200140014a0163"
         ),
-        ["credit-limited:1"] = (new ChannelListEvents.CreditLimited("p", Currency.Usdc, 0), "0a01701204555344431800"),
-        ["money-moved:1"] = (new ChannelListEvents.MoneyMoved("p", Amount.MicroUsdc(7), true, "r", "m"), "0a0170120455534443180720012a017232016d"),
+        ["credit-limited:1"] = (new ChannelListEvents.CreditLimitSet("p", Currency.Usdc, 0), "0a01701204555344431800"),
+        ["money-moved:1"] = (new ChannelListEvents.ExternalPaymentRecorded("p", Amount.MicroUsdc(7), true, "r", "m"), "0a0170120455534443180720012a017232016d"),
         ["earlier-closed:1"] = (new PayerChannelEvents.EarlierClosed(new("c"), 200, 100), "0a016310c8011864"),
         ["payer-listed:1"] = (new ChannelListEvents.PayerListed(ChannelKey.Parse("k")), "0a016b"),
         ["payee-admitted:1"] = (new ChannelListEvents.PayeeAdmitted(new("c"), "p", Amount.MicroUsdc(7)), "0a01631201701a04555344432007"),

@@ -61,11 +61,11 @@ public class ChannelListStateTests
         Assert.Equal(
             (0UL, 0),
             (
-                (ulong)state.RoomOf("payer", Currency.Usdc, MaxCreditMicro, 0).LeftMicro,
-                (int)state.RoomOf("payer", Currency.Usdc, MaxCreditMicro, 2_000).LeftMicro
+                (ulong)state.GetNetCredit("payer", Currency.Usdc, MaxCreditMicro, 0).AvailableMicro,
+                (int)state.GetNetCredit("payer", Currency.Usdc, MaxCreditMicro, 2_000).AvailableMicro
             )
         );
-        Assert.Equal(1_000UL, state.Apply(state.Decide(set with { Limit = null })!).RoomOf("payer", Currency.Usdc, MaxCreditMicro, 0).LimitMicro);
+        Assert.Equal(1_000UL, state.Apply(state.Decide(set with { Limit = null })!).GetNetCredit("payer", Currency.Usdc, MaxCreditMicro, 0).LimitMicro);
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public class ChannelListStateTests
     public void Channel_over_the_per_payer_maximum_is_refused()
     {
         var state = new ChannelListState();
-        for (var i = 0; i < ChannelLimits.MaxPerPayer; i++)
+        for (var i = 0; i < ChannelLimits.MaxChannelsPerPayer; i++)
         {
             state = Admit(state, $"c{i}", "payer", 1);
         }

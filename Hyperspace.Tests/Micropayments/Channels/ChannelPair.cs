@@ -20,13 +20,13 @@ internal static class ChannelPair
 
     public static PeerIdentity Stranger { get; } = Identity(3);
 
-    public static PaymentTerms PayeeTerms { get; } = MutualCredit.TermsOf(Payee, new PeerOptions { DataDirectory = "", MaxCreditMicro = 5_000 });
+    public static PaymentTerms PayeeTerms { get; } = MutualCredit.GetTerms(Payee, new PeerOptions { DataDirectory = "", MaxCreditMicro = 5_000 });
 
     public static ChannelKey Key { get; } = new(Payee.PeerId.ToString(), Currency.Usdc);
 
     public static ChannelTerms Terms { get; } = PayerChannelState.Propose(Pay("r", 1), Payer.Wallet.Address.Span, new byte[32], DepositMicro).Terms;
 
-    public static ChannelId ChannelId { get; } = ChannelIds.ToId(ChannelIds.Of(Terms));
+    public static ChannelId ChannelId { get; } = ChannelIds.ToId(ChannelIds.Compute(Terms));
 
     public static PayerId PayerId { get; } = new(Payer.PeerId.ToString());
 
@@ -51,7 +51,7 @@ internal static class ChannelPair
     {
         var terms = Terms.Clone();
         change?.Invoke(terms);
-        return new PayeeChannelCommands.Open(ChannelIds.ToId(ChannelIds.Of(terms)), PayerId, terms, Payer.Binding);
+        return new PayeeChannelCommands.Open(ChannelIds.ToId(ChannelIds.Compute(terms)), PayerId, terms, Payer.Binding);
     }
 
     public static Voucher Voucher(ulong cumulativeMicro, PeerIdentity? signer = null) =>

@@ -443,9 +443,9 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         EngineFixture.StartAsync(
             builder =>
                 builder.WithMicropayments(
-                    new PayerTimes
+                    new PayerTimeouts
                     {
-                        MaxFlight = TimeSpan.FromSeconds(1),
+                        InFlightTimeout = TimeSpan.FromSeconds(1),
                         MinBackoff = TimeSpan.FromMilliseconds(20),
                         MaxBackoff = TimeSpan.FromMilliseconds(100),
                     }

@@ -63,7 +63,7 @@ public class PayeeBalanceTests
         var decision = spent.Decide(Close(200), Self);
         var closed = Done(spent, decision);
         Assert.Equal((ChannelPhase.Closed, 200UL, 800UL), (closed.Phase, closed.SettledMicro, closed.RefundedMicro));
-        Assert.Equal(closed.View(), decision.Reply);
+        Assert.Equal(closed.ToView(), decision.Reply);
         Assert.Null(closed.Decide(Close(200), Self).Event);
         Assert.Equal(ErrorCodes.ChannelNotFound, ((VoucherRefused)closed.Decide(Take(400)).Reply).Code);
         Assert.Equal(ErrorCodes.ChannelNotFound, ((VoucherRefused)closed.Decide(Spend("b", 1)).Reply).Code);
@@ -128,10 +128,10 @@ public class PayeeBalanceTests
         state = Done(state, state.Observe(escrow with { Deposit = 900, Settled = 400, Finalized = true }));
         Assert.Equal((ChannelPhase.Closed, 400UL, 500UL), (state.Phase, state.SettledMicro, state.RefundedMicro));
         Assert.Equal(
-            state.View(),
+            state.ToView(),
             (
                 (PayeeChannelSnapshot)ChannelJournal.Format.FromBytes("payee-snapshot:1", ChannelJournal.Format.ToBytes(new PayeeChannelSnapshot(state)))
-            ).State.View()
+            ).State.ToView()
         );
     }
 

@@ -47,7 +47,7 @@ public class PayeeChannelStateTests
                 ErrorCodes.PaymentBadSignature,
                 ChannelPair.Accept("second", 400, 100) with
                 {
-                    Voucher = new Voucher { ChannelId = ByteString.CopyFrom(ChannelIds.Of(ChannelPair.Terms)), CumulativeMicro = 400 },
+                    Voucher = new Voucher { ChannelId = ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms)), CumulativeMicro = 400 },
                 }
             },
             {
@@ -192,7 +192,7 @@ public class PayeeChannelStateTests
         Assert.True(((PayeeChannelView)decision.Reply).Open);
         var open = closed.Apply(decision.Event!);
         Assert.Null(open.Decide(ChannelPair.Open(), ChannelPair.PayeeTerms).Event);
-        Assert.Equal(open.View(), open.Decide(ChannelPair.Open(), ChannelPair.PayeeTerms).Reply);
+        Assert.Equal(open.ToView(), open.Decide(ChannelPair.Open(), ChannelPair.PayeeTerms).Reply);
         Assert.Equal(ErrorCodes.ChannelRefused, ((Refusal)open.Decide(ChannelPair.Open(t => t.DepositMicro++), ChannelPair.PayeeTerms).Reply).Code);
     }
 

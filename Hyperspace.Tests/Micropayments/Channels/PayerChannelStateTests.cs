@@ -14,10 +14,10 @@ public class PayerChannelStateTests
     public void First_payment_opens_the_channel_and_a_pending_proposal_is_retried_unchanged()
     {
         var fresh = new PayerChannelState(ChannelPair.Key);
-        Assert.IsType<PayDecision.AskCredit>(fresh.Decide(ChannelPair.Pay("a", 100)));
+        Assert.IsType<PayDecision.QueryCredit>(fresh.Decide(ChannelPair.Pay("a", 100)));
         var proposed = fresh.Apply(new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), ChannelPair.Terms));
         Assert.IsType<PayDecision.Open>(proposed.Decide(ChannelPair.Pay("a", 100)));
-        Assert.IsType<PayDecision.AskCredit>(proposed.Apply(new PayerChannelEvents.Withdrawn()).Decide(ChannelPair.Pay("a", 100)));
+        Assert.IsType<PayDecision.QueryCredit>(proposed.Apply(new PayerChannelEvents.Withdrawn()).Decide(ChannelPair.Pay("a", 100)));
     }
 
     /// <summary>Otherwise, the deposit would stay in the escrow and this peer would have no record of it.</summary>
@@ -48,16 +48,16 @@ public class PayerChannelStateTests
             AcceptedMicro = 420,
             SpentMicro = 400,
         };
-        Assert.Null(old.Recall(standing, "b"));
+        Assert.Null(old.RecoverMissingPayments(standing, "b"));
         standing.Highest = new VoucherSigner(ChannelPair.Stranger.Wallet).Sign(ChannelPair.Terms, 420);
-        Assert.Null(old.Recall(standing, "b"));
+        Assert.Null(old.RecoverMissingPayments(standing, "b"));
         standing.Highest = new VoucherSigner(ChannelPair.Payer.Wallet).Sign(ChannelPair.Terms, 420);
-        Assert.Null(old.Apply(new PayerChannelEvents.VoucherIssued("c", 50, 200)).Recall(standing, "b"));
-        var recalled = old.Apply(old.Recall(standing, "b")!);
+        Assert.Null(old.Apply(new PayerChannelEvents.VoucherIssued("c", 50, 200)).RecoverMissingPayments(standing, "b"));
+        var recalled = old.Apply(old.RecoverMissingPayments(standing, "b")!);
         Assert.Equal((400UL, 420UL), (recalled.AcceptedMicro, recalled.SignedMicro));
         var resolved = recalled.Apply(recalled.Resolve("b", standing)!);
         Assert.Equal((400UL, 0, 0UL), (resolved.AcceptedMicro, resolved.Contradictions, resolved.InFlightMicro));
-        Assert.Null(resolved.Recall(standing, "b"));
+        Assert.Null(resolved.RecoverMissingPayments(standing, "b"));
         Assert.Equal(450UL, Assert.IsType<PayDecision.Issue>(resolved.Decide(ChannelPair.Pay("c", 50))).Event.CumulativeMicro);
     }
 
@@ -68,7 +68,7 @@ public class PayerChannelStateTests
             .OpenPayer.Apply(new PayerChannelEvents.Closed(0, 1000))
             .Apply(new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), ChannelPair.Terms))
             .Apply(new PayerChannelEvents.Withdrawn());
-        Assert.Equal(ChannelPair.Payee.PeerId.ToString(), Assert.Single(after.History().Channels).PayeePeerId);
+        Assert.Equal(ChannelPair.Payee.PeerId.ToString(), Assert.Single(after.GetHistory().Channels).PayeePeerId);
     }
 
     [Theory]
@@ -206,13 +206,13 @@ public class PayerChannelStateTests
     [Fact]
     public void Request_outcome_is_known_unless_the_request_is_in_flight()
     {
-        Assert.Null(InFlight.OutcomeOf("a"));
-        Assert.Equal(PaymentOutcome.Refused, InFlight.OutcomeOf("never signed")!.Outcome);
+        Assert.Null(InFlight.GetOutcome("a"));
+        Assert.Equal(PaymentOutcome.Refused, InFlight.GetOutcome("never signed")!.Outcome);
         var accepted = InFlight.Apply(InFlight.Resolve("a", accepted: true)!);
-        Assert.Equal(new PaymentStatus("a", PaymentOutcome.Accepted, Amount.MicroUsdc(100)), accepted.OutcomeOf("a"));
+        Assert.Equal(new PaymentStatus("a", PaymentOutcome.Accepted, Amount.MicroUsdc(100)), accepted.GetOutcome("a"));
         Assert.Null(accepted.Resolve("a", accepted: false));
         var refused = InFlight.Apply(InFlight.Resolve("a", accepted: false)!);
-        Assert.Equal(new PaymentStatus("a", PaymentOutcome.Refused, Amount.MicroUsdc(0)), refused.OutcomeOf("a"));
+        Assert.Equal(new PaymentStatus("a", PaymentOutcome.Refused, Amount.MicroUsdc(0)), refused.GetOutcome("a"));
     }
 
     [Theory]
@@ -243,7 +243,7 @@ public class PayerChannelStateTests
         );
         Assert.Equal(
             (accepted, acceptedMicro, contradictions),
-            (state.OutcomeOf("a")!.Outcome == PaymentOutcome.Accepted, state.AcceptedMicro, state.Contradictions)
+            (state.GetOutcome("a")!.Outcome == PaymentOutcome.Accepted, state.AcceptedMicro, state.Contradictions)
         );
         Assert.Equal(new PayDecision.Issue(new("b", 10, acceptedMicro + 10)), state.Decide(ChannelPair.Pay("b", 10)));
     }
@@ -300,10 +300,10 @@ public class PayerChannelStateTests
         state = state.Apply(state.Resolve("c", accepted: true)!);
         Assert.Equal(new PayDecision.Issue(new("d", 1, 128)), state.Decide(ChannelPair.Pay("d", 1)));
         Assert.Equal(
-            state.View(),
+            state.ToView(),
             (
                 (PayerChannelSnapshot)ChannelJournal.Format.FromBytes("payer-snapshot:1", ChannelJournal.Format.ToBytes(new PayerChannelSnapshot(state)))
-            ).State.View()
+            ).State.ToView()
         );
     }
 
@@ -317,7 +317,7 @@ public class PayerChannelStateTests
         var state = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("dear", 300, 300));
         state = state.Apply(state.Resolve("dear", accepted: false)!).Apply(new PayerChannelEvents.VoucherIssued("a", 100, 100));
         state = state.Apply(state.Resolve("a", accepted: true)!);
-        Assert.Equal(finalMicro, state.FinalMicro(requiredMicro));
+        Assert.Equal(finalMicro, state.GetFinalMicro(requiredMicro));
     }
 
     [Fact]
@@ -325,7 +325,7 @@ public class PayerChannelStateTests
     {
         var used = InFlight.Apply(InFlight.Resolve("a", accepted: true)!).Apply(new PayerChannelEvents.ClosingBegun());
         Assert.Equal(ErrorCodes.ChannelNotFound, Assert.IsType<PayDecision.Refuse>(used.Decide(ChannelPair.Pay("b", 1))).Refusal.Code);
-        var id = Google.Protobuf.ByteString.CopyFrom(ChannelIds.Of(ChannelPair.Terms));
+        var id = Google.Protobuf.ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms));
         var told = new ChannelStanding
         {
             ChannelId = id,
@@ -334,13 +334,13 @@ public class PayerChannelStateTests
             SettledMicro = 100,
             RefundedMicro = 900,
         };
-        Assert.Null(used.End(new ChannelStanding(told) { SettledMicro = 101 }));
-        Assert.Null(used.End(new ChannelStanding(told) { ChannelId = ChannelPair.Bytes(1, 32) }));
-        Assert.Null(used.End(new ChannelStanding(told) { Closed = false }));
-        var closed = used.Apply(used.End(told)!);
-        var view = Assert.Single(closed.History().Channels);
+        Assert.Null(used.DecideClosed(new ChannelStanding(told) { SettledMicro = 101 }));
+        Assert.Null(used.DecideClosed(new ChannelStanding(told) { ChannelId = ChannelPair.Bytes(1, 32) }));
+        Assert.Null(used.DecideClosed(new ChannelStanding(told) { Closed = false }));
+        var closed = used.Apply(used.DecideClosed(told)!);
+        var view = Assert.Single(closed.GetHistory().Channels);
         Assert.Equal((ChannelPhase.Closed, 100UL, 900UL), (view.Phase, view.Settled.MicroUnits, view.Refunded.MicroUnits));
-        Assert.IsType<PayDecision.AskCredit>(closed.Decide(ChannelPair.Pay("b", 4_900)));
+        Assert.IsType<PayDecision.QueryCredit>(closed.Decide(ChannelPair.Pay("b", 4_900)));
         Assert.Null(MakeRoom(closed, 4_900, room: null).Refusal);
         Assert.Equal(ErrorCodes.PaymentOverDeposit, MakeRoom(closed, 4_901, room: null).Refusal?.Code);
         Assert.Equal(ErrorCodes.Conflict, Assert.IsType<PayDecision.Refuse>(closed.Decide(ChannelPair.Pay("a", 100))).Refusal.Code);
@@ -350,17 +350,17 @@ public class PayerChannelStateTests
     public void Refused_replacement_leaves_the_previous_channel_unchanged()
     {
         var used = InFlight.Apply(InFlight.Resolve("a", accepted: true)!);
-        Assert.IsType<PayDecision.AskCredit>(used.Decide(ChannelPair.Pay("b", 901)));
+        Assert.IsType<PayDecision.QueryCredit>(used.Decide(ChannelPair.Pay("b", 901)));
         var proposed = used.Apply(PayerChannelState.Propose(ChannelPair.Pay("b", 901), ChannelPair.Payer.Wallet.Address.Span, new byte[32], 1_000));
         Assert.Equal((0UL, 0UL, 0L, false), (proposed.SignedMicro, proposed.AcceptedMicro, proposed.Vouchers, proposed.IsOpen));
-        Assert.Equal(2, proposed.History().Channels.Count);
+        Assert.Equal(2, proposed.GetHistory().Channels.Count);
         var back = proposed.Apply(new PayerChannelEvents.Withdrawn());
-        Assert.Equal(used.View(), back.View());
+        Assert.Equal(used.ToView(), back.ToView());
         Assert.Equal(new PayDecision.Issue(new("c", 900, 1_000)), back.Decide(ChannelPair.Pay("c", 900)));
     }
 
     private static (object? Event, Refusal? Refusal) MakeRoom(PayerChannelState state, ulong price, ulong? room) =>
-        state.MakeRoom(
+        state.DecideOpenOrTopUp(
             ChannelPair.Pay("new", price),
             room is { } micro ? new PeerCredit { LimitMicro = 30_000, RoomMicro = micro } : null,
             ChannelPair.Payer.Wallet.Address.Span,

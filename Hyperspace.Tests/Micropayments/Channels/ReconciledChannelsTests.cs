@@ -21,7 +21,7 @@ public class ReconciledChannelsTests
             Terms = ChannelPair.Terms,
             Standing = new ChannelStanding
             {
-                ChannelId = ByteString.CopyFrom(ChannelIds.Of(ChannelPair.Terms)),
+                ChannelId = ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms)),
                 Known = true,
                 Open = true,
                 DepositMicro = 2 * ChannelPair.DepositMicro,
@@ -57,7 +57,7 @@ public class ReconciledChannelsTests
         var closed = Reported.Clone();
         (closed.Standing.Open, closed.Standing.Closed, closed.Standing.SettledMicro) = (false, true, 400);
         var after = Unknown.Apply(Reconcile(Unknown, closed)!);
-        Assert.Equal((true, 400UL), (Assert.Single(after.Used).IsClosed, after.Used[0].SettledMicro));
+        Assert.Equal((true, 400UL), (Assert.Single(after.EarlierChannels).IsClosed, after.EarlierChannels[0].SettledMicro));
         Assert.False(after.IsOpen);
     }
 
@@ -66,7 +66,7 @@ public class ReconciledChannelsTests
     {
         var other = Reported.Clone();
         other.Terms.Salt = AnotherSalt;
-        other.Standing.ChannelId = ByteString.CopyFrom(ChannelIds.Of(other.Terms));
+        other.Standing.ChannelId = ByteString.CopyFrom(ChannelIds.Compute(other.Terms));
         other.Standing.Highest = new VoucherSigner(ChannelPair.Payer.Wallet).Sign(other.Terms, 420);
         Assert.Equal(other.Terms, ChannelPair.OpenPayer.Apply(Reconcile(ChannelPair.OpenPayer, other)!).Terms);
         var unused = other.Clone();
@@ -95,12 +95,12 @@ public class ReconciledChannelsTests
     {
         var other = Reported.Clone();
         other.Terms.Salt = AnotherSalt;
-        other.Standing.ChannelId = ByteString.CopyFrom(ChannelIds.Of(other.Terms));
+        other.Standing.ChannelId = ByteString.CopyFrom(ChannelIds.Compute(other.Terms));
         other.Standing.Highest = new VoucherSigner(ChannelPair.Payer.Wallet).Sign(other.Terms, 420);
         (other.Standing.Open, other.Standing.Closed, other.Standing.SettledMicro) = (false, true, 400);
         var after = Funded.Apply(Reconcile(Funded, other)!);
-        Assert.Equal([false, true], after.Used.Select(used => used.IsClosed));
-        Assert.Equal((400UL, ChannelPair.DepositMicro), (after.Used[1].AcceptedMicro, after.Used[0].DepositMicro));
+        Assert.Equal([false, true], after.EarlierChannels.Select(used => used.IsClosed));
+        Assert.Equal((400UL, ChannelPair.DepositMicro), (after.EarlierChannels[1].AcceptedMicro, after.EarlierChannels[0].DepositMicro));
         Assert.Null(Reconcile(Funded.Apply(new PayerChannelEvents.TopUpBegun(5_000)), other));
     }
 
@@ -109,29 +109,29 @@ public class ReconciledChannelsTests
     {
         var onTrust = Reported.Clone();
         (onTrust.Standing.Open, onTrust.Standing.Closed) = (false, true);
-        Assert.True(Unknown.IsEscrowAsked(onTrust));
-        var after = Unknown.Apply(Reconcile(Unknown, Unknown.AsHeld(onTrust, Held(1_500))!)!);
+        Assert.True(Unknown.RequiresEscrowCheck(onTrust));
+        var after = Unknown.Apply(Reconcile(Unknown, Unknown.ApplyEscrowState(onTrust, Held(1_500))!)!);
         Assert.Equal((true, true, 1_500UL), (after.IsOpen, after.Funded, after.DepositMicro));
-        var ended = Unknown.Apply(Reconcile(Unknown, Unknown.AsHeld(Reported, Held(1_500) with { Settled = 410, Finalized = true })!)!);
-        Assert.Equal((false, true, 410UL), (ended.IsOpen, ended.Used[0].Funded, ended.Used[0].SettledMicro));
+        var ended = Unknown.Apply(Reconcile(Unknown, Unknown.ApplyEscrowState(Reported, Held(1_500) with { Settled = 410, Finalized = true })!)!);
+        Assert.Equal((false, true, 410UL), (ended.IsOpen, ended.EarlierChannels[0].Funded, ended.EarlierChannels[0].SettledMicro));
 
         // For a channel in this journal, the escrow is read again only if the payee's report differs.
-        Assert.True(Funded.IsEscrowAsked(onTrust));
+        Assert.True(Funded.RequiresEscrowCheck(onTrust));
         onTrust.Standing.DepositMicro = ChannelPair.DepositMicro;
-        Assert.True(Funded.IsEscrowAsked(onTrust));
-        Assert.False(ChannelPair.OpenPayer.IsEscrowAsked(onTrust));
+        Assert.True(Funded.RequiresEscrowCheck(onTrust));
+        Assert.False(ChannelPair.OpenPayer.RequiresEscrowCheck(onTrust));
         onTrust.Standing.Closed = false;
-        Assert.False(Funded.IsEscrowAsked(onTrust));
+        Assert.False(Funded.RequiresEscrowCheck(onTrust));
     }
 
     [Fact]
     public void Deposit_missing_from_the_escrow_counts_only_for_a_credit_channel()
     {
-        Assert.Same(Reported, Unknown.AsHeld(Reported, null));
-        Assert.Null(Funded.AsHeld(Reported, null));
+        Assert.Same(Reported, Unknown.ApplyEscrowState(Reported, null));
+        Assert.Null(Funded.ApplyEscrowState(Reported, null));
         var onChain = Reported.Clone();
         onChain.Standing.OnChain = true;
-        Assert.Null(Unknown.AsHeld(onChain, null));
+        Assert.Null(Unknown.ApplyEscrowState(onChain, null));
     }
 
     [Fact]
@@ -221,7 +221,7 @@ public class ReconciledChannelsTests
     private static EscrowChannel Held(ulong depositMicro) =>
         new(ChannelPair.Terms.Payer.Memory, ChannelPair.Terms.Payee.Memory, ChannelPair.Terms.Token.Memory, new byte[20], depositMicro, 0, 0, Finalized: false);
 
-    private static ByteString AnotherSalt { get; } = ByteString.CopyFrom(ChannelIds.SaltOf(ChannelPair.Key, ChannelPair.Bytes(7, 32).Span));
+    private static ByteString AnotherSalt { get; } = ByteString.CopyFrom(ChannelIds.CreateSalt(ChannelPair.Key, ChannelPair.Bytes(7, 32).Span));
 
     private static ChannelBatch? Reconcile(PayerChannelState state, ProvenChannel reported) =>
         state.Reconcile([reported], ChannelPair.Payee.Binding, ChannelPair.Payer.Wallet.Address);

@@ -29,7 +29,7 @@ public sealed class ReportedEscrowTests
         }
     );
 
-    private static PaymentTerms Terms { get; } = MutualCredit.TermsOf(ChannelPair.PayeeTerms, Chain.Options, Chain.Options.Escrow!.Value);
+    private static PaymentTerms Terms { get; } = MutualCredit.GetTerms(ChannelPair.PayeeTerms, Chain.Options, Chain.Options.Escrow!.Value);
 
     private static PayerChannelCommands.Pay Pay { get; } = ChannelPair.Pay("a", 50) with { Terms = Terms };
 
@@ -41,7 +41,7 @@ public sealed class ReportedEscrowTests
         var network = new LoopbackNetwork();
         network.Join(ChannelPair.Payee.PeerId).Handle(RpcMethods.ChannelTerms, (_, _) => Answer(Lie(channel)));
         await using var payer = await EngineFixture.StartAsync(
-            builder => builder.WithMicropayments(new PayerTimes()),
+            builder => builder.WithMicropayments(new PayerTimeouts()),
             services => services.AddSingleton(ChannelPair.Payer).AddSingleton<IChains>(Chain).AddSingleton(_ => network.Join(ChannelPair.Payer.PeerId))
         );
         var channels = payer.Get<ActorKeys.PayerChannels>();
@@ -63,7 +63,7 @@ public sealed class ReportedEscrowTests
                     Terms = channel,
                     Standing = new ChannelStanding
                     {
-                        ChannelId = ByteString.CopyFrom(ChannelIds.Of(channel)),
+                        ChannelId = ByteString.CopyFrom(ChannelIds.Compute(channel)),
                         Known = true,
                         Open = true,
                         DepositMicro = 9_000,

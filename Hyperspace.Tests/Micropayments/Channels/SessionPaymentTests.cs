@@ -157,9 +157,9 @@ public sealed class SessionPaymentTests : IAsyncLifetime
                 builder
                     .WithSessions(new SessionOptions { FirstResolveDelay = first, LastResolveDelay = last })
                     .WithMicropayments(
-                        new PayerTimes
+                        new PayerTimeouts
                         {
-                            MaxFlight = TimeSpan.FromSeconds(1),
+                            InFlightTimeout = TimeSpan.FromSeconds(1),
                             MinBackoff = first,
                             MaxBackoff = last,
                         }

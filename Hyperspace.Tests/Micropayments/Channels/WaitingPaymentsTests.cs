@@ -11,7 +11,7 @@ public class WaitingPaymentsTests
     [Fact]
     public void Queue_is_first_in_first_out_and_bounded()
     {
-        var waiting = new WaitingPayments(_time, TimeSpan.FromSeconds(30));
+        var waiting = new PaymentQueue(_time, TimeSpan.FromSeconds(30));
         for (var i = 0; i < ChannelLimits.MaxWaiting; i++)
         {
             Assert.True(waiting.TryAdd(ChannelPair.Pay($"r{i}", 1), ActorRefs.Nobody));
@@ -26,24 +26,24 @@ public class WaitingPaymentsTests
     [Fact]
     public void Only_payments_past_the_timeout_are_overdue()
     {
-        var waiting = new WaitingPayments(_time, TimeSpan.FromSeconds(30));
+        var waiting = new PaymentQueue(_time, TimeSpan.FromSeconds(30));
         waiting.TryAdd(ChannelPair.Pay("early", 1), ActorRefs.Nobody);
         _time.Advance(TimeSpan.FromSeconds(20));
         waiting.TryAdd(ChannelPair.Pay("late", 1), ActorRefs.Nobody);
         _time.Advance(TimeSpan.FromSeconds(11));
-        Assert.Equal("early", Assert.Single(waiting.TakeOverdue()).Pay.RequestId);
+        Assert.Equal("early", Assert.Single(waiting.TakeExpired()).Pay.RequestId);
         Assert.Equal(1, waiting.Count);
     }
 
     [Fact]
     public void Canceled_request_is_removed_from_the_queue()
     {
-        var waiting = new WaitingPayments(_time, TimeSpan.FromSeconds(30));
+        var waiting = new PaymentQueue(_time, TimeSpan.FromSeconds(30));
         waiting.TryAdd(ChannelPair.Pay("a", 1), ActorRefs.Nobody);
         waiting.TryAdd(ChannelPair.Pay("b", 1), ActorRefs.Nobody);
         waiting.TryAdd(ChannelPair.Pay("a", 1), ActorRefs.Nobody);
-        Assert.Equal(2, waiting.Withdraw("a").Count);
-        Assert.Empty(waiting.Withdraw("a"));
+        Assert.Equal(2, waiting.Remove("a").Count);
+        Assert.Empty(waiting.Remove("a"));
         Assert.Equal(1, waiting.Count);
     }
 }

@@ -26,7 +26,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
             builder =>
                 builder
                     .WithActors((system, registry) => registry.Register<ActorKeys.Chain>(system.ActorOf(_chain.Props)))
-                    .WithCharges(_options, new ChargeTimes { CheckInterval = _checkInterval, Await = TimeSpan.FromMilliseconds(100) }),
+                    .WithCharges(_options, new ChargeTimeouts { CheckInterval = _checkInterval, ConfirmationTimeout = TimeSpan.FromMilliseconds(100) }),
             options: own =>
                 _options = own with
                 {

@@ -25,7 +25,7 @@ public class ChargeJournalTests
             "08051201011a010222010328e807320455534443380640074a01045201055a016662016b6801"
         ),
         ["charge-served:1"] = (new ChargeEvents.Served("p", 200, "h"), "0a017010c8011a0168"),
-        ["charge-given-back:1"] = (new ChargeEvents.GivenBack("p", "r", DateTimeOffset.UnixEpoch.AddMilliseconds(1)), "0a01701201721801"),
+        ["charge-given-back:1"] = (new ChargeEvents.Refunded("p", "r", DateTimeOffset.UnixEpoch.AddMilliseconds(1)), "0a01701201721801"),
         ["charge-settled:1"] = (new ChargeEvents.Settled("p", "0x1", "9"), "0a017012033078311a0139"),
         ["charge-failed:1"] = (new ChargeEvents.Failed("p", "r"), "0a0170120172"),
         ["charge-retried:1"] = (new ChargeEvents.Retried("p"), "0a0170"),
@@ -38,8 +38,8 @@ public class ChargeJournalTests
                     SettledMicro = 3,
                     OwedMicro = 1000,
                     ServedMicro = 4,
-                    GivenBackMicro = 5,
-                    Uncovered = [6],
+                    RefundedMicro = 5,
+                    UncoveredRefundTimes = [6],
                 }
             ),
             "0a09307830323a5553444312320a2408051201011a010222010328e807320455534443380640074a01045201055a016662016b100118c801220168280230011a060a016b1201702003280430053a0106"

@@ -46,7 +46,7 @@ public class ChargeStateTests
     public void Credential_published_on_chain_no_longer_acts_as_an_idempotency_key()
     {
         var served = Served(Accepted(new ChargeState(Payer.Key), 1, "a", "k"), 1);
-        foreach (var state in (ChargeState[])[served with { Shown = [Id(1)] }, served.Apply(new ChargeEvents.Settled(Id(1), "0x1", "0"))])
+        foreach (var state in (ChargeState[])[served with { Submitted = [Id(1)] }, served.Apply(new ChargeEvents.Settled(Id(1), "0x1", "0"))])
         {
             Assert.Equal(ErrorCodes.AlreadyServed, Refused(state, Accept(1, "a")));
             Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, true), state.Decide(Accept(1, "a", "k"), Options, Now).Reply);
@@ -72,7 +72,7 @@ public class ChargeStateTests
         Assert.Equal(new ChargeEnded(Payer.Key, Id(1), IsRefunded: true), ended.Reply);
         state = state.Apply(ended.Event!);
         Assert.Equal((0UL, 0UL), (state.UnsettledMicro, state.OwedMicro));
-        Assert.Empty(state.Due(Options, Now + TimeSpan.FromDays(1)));
+        Assert.Empty(state.GetDue(Options, Now + TimeSpan.FromDays(1)));
 
         // Reporting the failure again is idempotent, and a late Served command changes nothing.
         Assert.Equal(new ChargeDecision(null, ended.Reply), state.Decide(Failed(1), Now));
@@ -93,9 +93,9 @@ public class ChargeStateTests
         Assert.True(((ChargeEnded)told.Reply).IsRefunded);
         var state = served.Apply(told.Event!);
         Assert.Equal((0UL, 0UL), (state.UnsettledMicro, state.ServedMicro));
-        Assert.Empty(state.Due(Options, Now + TimeSpan.FromDays(1)));
+        Assert.Empty(state.GetDue(Options, Now + TimeSpan.FromDays(1)));
 
-        Assert.Null((served with { Shown = served.Shown.Add(Id(1)) }).Decide(Failed(1) with { PayerWasNotified = true }, Now).Event);
+        Assert.Null((served with { Submitted = served.Submitted.Add(Id(1)) }).Decide(Failed(1) with { PayerWasNotified = true }, Now).Event);
         Assert.Null(served.Decide(Failed(1), Now).Event);
     }
 
@@ -157,14 +157,14 @@ public class ChargeStateTests
     {
         var state = Accepted(new ChargeState(Payer.Key), 1, "a");
         var later = Now + Options.SettleAfter;
-        Assert.Empty(state.Due(Options, later));
-        Assert.Empty(state.Abandoned(Options, later));
+        Assert.Empty(state.GetDue(Options, later));
+        Assert.Empty(state.GetAbandonedRefunds(Options, later));
 
         state = state with { InService = [] };
-        Assert.Empty(state.Abandoned(Options, later - TimeSpan.FromSeconds(1)));
-        state = state.Apply(Assert.Single(state.Abandoned(Options, later)));
+        Assert.Empty(state.GetAbandonedRefunds(Options, later - TimeSpan.FromSeconds(1)));
+        state = state.Apply(Assert.Single(state.GetAbandonedRefunds(Options, later)));
         Assert.Equal(0UL, state.UnsettledMicro);
-        Assert.Empty(state.Abandoned(Options, later));
+        Assert.Empty(state.GetAbandonedRefunds(Options, later));
     }
 
     [Fact]
@@ -173,11 +173,11 @@ public class ChargeStateTests
         var state = Served(Accepted(Served(Accepted(new ChargeState(Payer.Key), 1, "a"), 1), 2, "b"), 2);
         var (sale, later) = (new ChargeEvents.Served(Id(2), 200, "h"), Now + Options.SettleAfter);
 
-        Assert.Empty(state.DueAfter([sale], Options, Now));
-        Assert.Equal(Id(2), Assert.Single(state.DueAfter([sale], Options, later)).Authorization.PaymentId);
+        Assert.Empty(state.GetDueAfter([sale], Options, Now));
+        Assert.Equal(Id(2), Assert.Single(state.GetDueAfter([sale], Options, later)).Authorization.PaymentId);
 
         // A completed settlement frees capacity for the next one.
-        Assert.Equal(2, state.DueAfter([sale, new ChargeEvents.Settled(Id(9), "0x1", "0")], Options, later).Count);
+        Assert.Equal(2, state.GetDueAfter([sale, new ChargeEvents.Settled(Id(9), "0x1", "0")], Options, later).Count);
     }
 
     [Property]
@@ -186,9 +186,9 @@ public class ChargeStateTests
         var (state, options) = (new ChargeState(Payer.Key), isAtOnce ? Options with { SettleAfter = TimeSpan.Zero } : Options);
         for (var n = 1; n <= 1 + (sales % 5); n++)
         {
-            var (before, sale) = (state.Due(options, Now), new ChargeEvents.Served(Id(n), 200, "h"));
+            var (before, sale) = (state.GetDue(options, Now), new ChargeEvents.Served(Id(n), 200, "h"));
             state = Accepted(state, n, $"{n}").Apply(sale);
-            var (due, found) = (state.Due(options, Now).ToHashSet(), state.DueAfter([sale], options, Now).ToHashSet());
+            var (due, found) = (state.GetDue(options, Now).ToHashSet(), state.GetDueAfter([sale], options, Now).ToHashSet());
 
             Assert.Subset(due, found);
             Assert.Superset(due.Except(before).ToHashSet(), found);
@@ -201,8 +201,8 @@ public class ChargeStateTests
         var authorization = Payer.Authorization(1, 4000, Now) with { ValidAfter = (ulong)Now.AddMinutes(4).ToUnixTimeSeconds(), ValidBefore = long.MaxValue };
         var state = new ChargeState(Payer.Key).Apply(new ChargeEvents.Accepted(authorization, "a", null, Now));
         state = Served(state, 1);
-        Assert.Empty(state.Due(Options, Now.AddMinutes(4)));
-        Assert.Single(state.Due(Options, Now.AddMinutes(5)));
+        Assert.Empty(state.GetDue(Options, Now.AddMinutes(4)));
+        Assert.Single(state.GetDue(Options, Now.AddMinutes(5)));
     }
 
     [Fact]
@@ -245,8 +245,8 @@ public class ChargeStateTests
         Assert.Equal(ErrorCodes.PayerOwes, Refused(state, Accept(2, "b")));
 
         var first = state.Payments[Id(1)].IntentId;
-        Assert.Empty(state.Retry(Now + TimeSpan.FromHours(1)));
-        state = state.Apply(Assert.Single(state.Retry(Now)));
+        Assert.Empty(state.GetRetries(Now + TimeSpan.FromHours(1)));
+        state = state.Apply(Assert.Single(state.GetRetries(Now)));
         Assert.NotEqual(first, state.Payments[Id(1)].IntentId);
         state = state.Apply(state.Decide(Id(1), Intent(state, 1, ChainIntentStatus.Confirmed))!);
         Assert.Equal((0UL, 0UL, 1000UL), (state.UnsettledMicro, state.OwedMicro, state.SettledMicro));
@@ -257,13 +257,13 @@ public class ChargeStateTests
     public void Payment_is_due_at_the_threshold_by_age_or_before_it_expires()
     {
         var state = Served(Accepted(new ChargeState(Payer.Key), 1, "a"), 1);
-        Assert.Empty(state.Due(Options, Now));
-        Assert.Single(state.Due(Options, Now + Options.SettleAfter));
-        Assert.Equal(3, Served(Accepted(Served(Accepted(state, 2, "b"), 2), 3, "c"), 3).Due(Options, Now).Count);
+        Assert.Empty(state.GetDue(Options, Now));
+        Assert.Single(state.GetDue(Options, Now + Options.SettleAfter));
+        Assert.Equal(3, Served(Accepted(Served(Accepted(state, 2, "b"), 2), 3, "c"), 3).GetDue(Options, Now).Count);
 
         var brief = Served(state.Apply(new ChargeEvents.Accepted(Payer.Authorization(9, 1000, Now, validity: TimeSpan.FromMinutes(4)), "x", null, Now)), 9);
-        Assert.Empty(brief.Due(Options, Now));
-        Assert.Equal(Id(9), Assert.Single(brief.Due(Options, Now + TimeSpan.FromSeconds(91))).Authorization.PaymentId);
+        Assert.Empty(brief.GetDue(Options, Now));
+        Assert.Equal(Id(9), Assert.Single(brief.GetDue(Options, Now + TimeSpan.FromSeconds(91))).Authorization.PaymentId);
     }
 
     [Fact]
@@ -329,11 +329,11 @@ public class ChargeStateTests
                     state = state.Decide(Id(nonce), Intent(state, nonce, status)) is { } news ? state.Apply(news) : state;
                     break;
                 case 5:
-                    state = state.Retry(Now).Aggregate(state, (s, r) => s.Apply(r));
+                    state = state.GetRetries(Now).Aggregate(state, (s, r) => s.Apply(r));
                     break;
                 case 6:
                     var ended = state.Decide(Failed(nonce), Now);
-                    givenBack += ended.Event is ChargeEvents.GivenBack ? accepted[Id(nonce)] : 0;
+                    givenBack += ended.Event is ChargeEvents.Refunded ? accepted[Id(nonce)] : 0;
                     state = ended.Event is null ? state : state.Apply(ended.Event);
                     break;
             }
@@ -347,7 +347,7 @@ public class ChargeStateTests
 
             Assert.Equal(accepted.Values.Aggregate(0UL, (a, b) => a + b), state.UnsettledMicro + state.SettledMicro + state.OwedMicro + givenBack);
             Assert.True(state.UnsettledMicro <= Options.MaxUnsettledMicro || state.Payments.Values.Any(p => p.Attempt > 0));
-            Assert.Equal(state.UnsettledMicro, state.UnsettledOn.Values.Aggregate(0UL, (a, b) => a + b));
+            Assert.Equal(state.UnsettledMicro, state.UnsettledByToken.Values.Aggregate(0UL, (a, b) => a + b));
             Assert.True(state.Open.SetEquals(state.Payments.Where(p => p.Value.Settlement == SettlementStatus.Open).Select(p => p.Key)));
         }
     }

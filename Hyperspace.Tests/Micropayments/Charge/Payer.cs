@@ -48,8 +48,8 @@ internal sealed class Payer(string label = "payer")
     {
         var challenge = Assert.Single(MppChallenge.ReadAll([header]));
         var request = CanonicalJson.FromBase64Url(challenge.Request)!;
-        Assert.True(EvmText.TryBytes(JsonObjectMembers.Of(request, "recipient"), 20, out var recipient));
-        Assert.True(EvmText.TryUnits(JsonObjectMembers.Of(request, "amount"), out var units));
+        Assert.True(EvmText.TryParseBytes(JsonObjectMembers.GetString(request, "recipient"), 20, out var recipient));
+        Assert.True(EvmText.TryParseUnits(JsonObjectMembers.GetString(request, "amount"), out var units));
         var expires = (ulong)DateTimeOffset.Parse(challenge.Expires!, System.Globalization.CultureInfo.InvariantCulture).ToUnixTimeSeconds();
         var authorization = new TransferAuthorization(
             Wallet.Address,
@@ -57,11 +57,11 @@ internal sealed class Payer(string label = "payer")
             units,
             0,
             expires,
-            (isFramed ? EvmCharge.FramedNonceOf(challenge.Id, challenge.Realm) : EvmCharge.NonceOf(challenge.Id, challenge.Realm))
+            (isFramed ? EvmCharge.ComputeFramedNonce(challenge.Id, challenge.Realm) : EvmCharge.ComputeNonce(challenge.Id, challenge.Realm))
         );
-        var payload = EvmCharge.Payload(Sign(change?.Invoke(authorization) ?? authorization, chain));
+        var payload = EvmCharge.CreatePayload(Sign(change?.Invoke(authorization) ?? authorization, chain));
         alter?.Invoke(payload);
-        return new MppCredential(challenge, payload, EvmText.Source((chain ?? Chain).ChainId, Wallet.Address.Span)).ToHeader();
+        return new MppCredential(challenge, payload, EvmText.FormatSource((chain ?? Chain).ChainId, Wallet.Address.Span)).ToHeader();
     }
 
     /// <inheritdoc cref="X402(string, DateTimeOffset, Func{TransferAuthorization, TransferAuthorization}, Func{X402Payment, X402Payment})"/>

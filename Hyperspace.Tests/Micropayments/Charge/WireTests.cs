@@ -69,7 +69,7 @@ public class WireTests
     [InlineData(null, false)]
     [InlineData("0x10", false)]
     [InlineData("١", false)]
-    public void Token_units_must_be_plain_digits(string? text, bool expected) => Assert.Equal(expected, EvmText.TryUnits(text, out _));
+    public void Token_units_must_be_plain_digits(string? text, bool expected) => Assert.Equal(expected, EvmText.TryParseUnits(text, out _));
 
     [Fact]
     public void Credential_round_trips_and_a_malformed_credential_reads_as_null()

@@ -35,7 +35,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _engine = await EngineFixture.StartAsync(
-            builder => builder.WithSessions().WithFetch(new FetchTimes { SweepEvery = TimeSpan.FromHours(1) }),
+            builder => builder.WithSessions().WithFetch(new FetchTimeouts { SweepInterval = TimeSpan.FromHours(1) }),
             services => services.AddSingleton(ChannelPair.Payer).AddSingleton<TimeProvider>(_time).AddSingleton<IChains>(_chain),
             options => options with { Chains = [_chain.Options] }
         );
@@ -247,8 +247,8 @@ public sealed class FetchActorTests : IAsyncLifetime
             "Payment x",
             1
         );
-        Assert.IsType<Authorization>(await Fetches.Ask<object>(new FetchRecord(signed), EngineFixture.Timeout));
-        Assert.IsType<Authorization>(await Fetches.Ask<object>(new FetchRecord(new FetchEvents.Paid("k", 1, "0x1")), EngineFixture.Timeout));
+        Assert.IsType<Authorization>(await Fetches.Ask<object>(new PersistFetchEvent(signed), EngineFixture.Timeout));
+        Assert.IsType<Authorization>(await Fetches.Ask<object>(new PersistFetchEvent(new FetchEvents.Paid("k", 1, "0x1")), EngineFixture.Timeout));
         await _engine.RestartAsync();
         await EventuallyAsync(spent: 700, reserved: 0);
     }

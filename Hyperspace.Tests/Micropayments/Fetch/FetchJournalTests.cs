@@ -19,7 +19,7 @@ public class FetchJournalTests
         ["fetch-paid:1"] = (new FetchEvents.Paid("k", 1, "0x1"), "0a016b10011a03307831"),
         ["fetch-unused:1"] = (new FetchEvents.Unused("k", 1), "0a016b1001"),
         ["fetch-snapshot:1"] = (
-            new FetchSnapshot([new Authorization(Signed, FetchOutcome.Paid, "0x1"), new Authorization(Signed, FetchOutcome.Unclear, null)]),
+            new FetchSnapshot([new Authorization(Signed, FetchOutcome.Paid, "0x1"), new Authorization(Signed, FetchOutcome.Unknown, null)]),
             "0a700a670a016b10011a01662201732a0a687474703a2f2f682f7032036d707038054201014a010252010358e8076204555344436a040700000070aca6a7da067a0d417574686f72697a6174696f6e8201095061796d656e742078880180a0f1c2b134920105722d6b2d3110021a033078310a690a670a016b10011a01662201732a0a687474703a2f2f682f7032036d707038054201014a010252010358e8076204555344436a040700000070aca6a7da067a0d417574686f72697a6174696f6e8201095061796d656e742078880180a0f1c2b134920105722d6b2d31"
         ),
     };

@@ -26,8 +26,8 @@ public class FetchStateTests
             {
                 0 or 1 => state.Decide(key, "f", now) switch
                 {
-                    FetchDecision.Ask ask => Signed(key, ask.Number, (byte)(move >> 3), now),
-                    FetchDecision.SendAgain { Authorization: var again } when again != last || again.Outcome is FetchOutcome.Refused or FetchOutcome.Unused =>
+                    FetchDecision.SendNew ask => Signed(key, ask.Number, (byte)(move >> 3), now),
+                    FetchDecision.Resend { Authorization: var again } when again != last || again.Outcome is FetchOutcome.Refused or FetchOutcome.Unused =>
                         throw new InvalidOperationException("A refused authorization must not be resent."),
                     _ => null,
                 },
@@ -38,7 +38,7 @@ public class FetchStateTests
             };
             if ((move & 7) == 5)
             {
-                state = FetchSnapshot.Of(state).ToState();
+                state = FetchSnapshot.FromState(state).ToState();
             }
             else if ((move & 7) == 6)
             {
@@ -58,7 +58,7 @@ public class FetchStateTests
             Assert.All(state.Calls.Values, call =>
                 Assert.All(call.SkipLast(1), a => Assert.True(a.Outcome is FetchOutcome.Refused or FetchOutcome.Unused or FetchOutcome.Paid))
             );
-            Assert.All(state.Calls.Values, call => Assert.True(call.Count(a => a.Outcome == FetchOutcome.Unclear) <= 1));
+            Assert.All(state.Calls.Values, call => Assert.True(call.Count(a => a.Outcome == FetchOutcome.Unknown) <= 1));
             Assert.Equal(all.Count, all.Select(a => Convert.ToHexString(a.Signed.Nonce)).Distinct().Count());
             Assert.Equal(all.Count(a => a.IsOpen), state.OpenCount);
         }
@@ -69,7 +69,7 @@ public class FetchStateTests
     {
         var state = new FetchState().Apply(Signed("k", 1, 1, Start));
         Assert.Equal(ErrorCodes.Conflict, Assert.IsType<FetchDecision.Refuse>(state.Decide("k", "other", Start)).Refusal.Code);
-        Assert.IsType<FetchDecision.SendAgain>(state.Decide("k", "f", Start));
+        Assert.IsType<FetchDecision.Resend>(state.Decide("k", "f", Start));
     }
 
     [Fact]
@@ -80,9 +80,9 @@ public class FetchStateTests
         var minted = new FetchEvents.Minted("k", 1, "Payment x");
         Assert.False(state.Apply(new FetchEvents.Unused("k", 1)).Accepts(minted));
         Assert.True(state.Accepts(minted));
-        state = FetchSnapshot.Of(state.Apply(minted)).ToState();
+        state = FetchSnapshot.FromState(state.Apply(minted)).ToState();
         Assert.False(state.Accepts(minted));
-        Assert.Equal("Payment x", Assert.IsType<FetchDecision.SendAgain>(state.Decide("k", "f", Start)).Authorization.Signed.Credential);
+        Assert.Equal("Payment x", Assert.IsType<FetchDecision.Resend>(state.Decide("k", "f", Start)).Authorization.Signed.Credential);
     }
 
     [Fact]

@@ -164,7 +164,7 @@ public class OffersTests
     [InlineData("a b")]
     [InlineData("")]
     public void Caller_cannot_set_payment_connection_or_malformed_headers(string name) =>
-        Assert.NotNull(RequestHeaders.WhyNot(new Dictionary<string, string> { [name] = "x" }));
+        Assert.NotNull(RequestHeaders.Validate(new Dictionary<string, string> { [name] = "x" }));
 
     private static void MustRefuse(string[] challenges, string? x402 = null, Amount? maxPrice = null, string body = "", bool withAuthorization = false)
     {
@@ -188,8 +188,8 @@ public class OffersTests
             headers["payment-required"] = x402;
         }
 
-        return Offers.Choose(
-            new HttpAnswer(402, headers, challenges, [], false),
+        return OfferSelector.Choose(
+            new BufferedHttpResponse(402, headers, challenges, [], false),
             System.Text.Encoding.UTF8.GetBytes(body),
             maxPrice ?? Amount.MicroUsdc(hasStripe ? 500_000UL : 5000),
             [Chain],

@@ -32,7 +32,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _engine = await EngineFixture.StartAsync(
-            builder => builder.WithSessions().WithFetch(new FetchTimes { SweepEvery = TimeSpan.FromHours(1) }),
+            builder => builder.WithSessions().WithFetch(new FetchTimeouts { SweepInterval = TimeSpan.FromHours(1) }),
             services => services.AddSingleton(ChannelPair.Payer).AddSingleton<TimeProvider>(_time),
             options => options with { Stripe = new StripeOptions(Key, "pm_1", new Uri(new Uri(_stripe.Url), "/")) }
         );
@@ -156,10 +156,10 @@ public sealed class StripePaymentTests : IAsyncLifetime
     public async Task Payment_left_without_a_token_by_a_crash_is_canceled_without_calling_Stripe()
     {
         var left = FetchStateTests.Signed("a", 1, 1, _time.GetUtcNow()) with { Wire = "stripe", ChainId = 0, Credential = "" };
-        Assert.True(Assert.IsType<Authorization>(await Fetches.Ask<object>(new FetchRecord(left), EngineFixture.Timeout)).IsOpen);
+        Assert.True(Assert.IsType<Authorization>(await Fetches.Ask<object>(new PersistFetchEvent(left), EngineFixture.Timeout)).IsOpen);
         await _engine.RestartAsync();
         await LookAsync();
-        var known = await Fetches.Ask<object>(new FetchRecord(new FetchEvents.Refused("a", 1)), EngineFixture.Timeout);
+        var known = await Fetches.Ask<object>(new PersistFetchEvent(new FetchEvents.Refused("a", 1)), EngineFixture.Timeout);
         Assert.Equal(FetchOutcome.Unused, Assert.IsType<Authorization>(known).Outcome);
         Assert.Empty(_stripe.Requests);
     }

@@ -15,33 +15,33 @@ public class UnpaidFetchesTests
     [Fact]
     public void Last_unpaid_request_of_a_session_is_retained_until_it_is_paid()
     {
-        _unpaid.Note(Fetch("s", "a"), true, TooDear);
-        _unpaid.Note(Fetch("s", "b"), true, new Refusal(ErrorCodes.BudgetExceeded, ""));
-        _unpaid.Note(Fetch("t", "c"), true, TooDear);
+        _unpaid.Record(Fetch("s", "a"), true, TooDear);
+        _unpaid.Record(Fetch("s", "b"), true, new Refusal(ErrorCodes.BudgetExceeded, ""));
+        _unpaid.Record(Fetch("t", "c"), true, TooDear);
         Assert.Equal(("b", "c"), (Found("s"), Found("t")));
 
         // Neither the outcome of another request nor a lost response affects this request.
-        _unpaid.Note(Fetch("s", "d"), false, Answer(FetchPayment.None));
-        _unpaid.Note(Fetch("s", "b"), false, new Refusal(ErrorCodes.PaymentPending, ""));
+        _unpaid.Record(Fetch("s", "d"), false, Answer(FetchPayment.None));
+        _unpaid.Record(Fetch("s", "b"), false, new Refusal(ErrorCodes.PaymentPending, ""));
         Assert.Equal("b", Found("s"));
 
-        _unpaid.Note(Fetch("s", "b"), true, Answer(FetchPayment.Paid));
+        _unpaid.Record(Fetch("s", "b"), true, Answer(FetchPayment.Paid));
         Assert.Equal((null, "c"), (Found("s"), Found("t")));
     }
 
     [Fact]
     public void Request_that_required_no_payment_is_not_tracked()
     {
-        _unpaid.Note(Fetch("s", "a"), false, new Refusal(ErrorCodes.PeerUnreachable, ""));
+        _unpaid.Record(Fetch("s", "a"), false, new Refusal(ErrorCodes.PeerUnreachable, ""));
         Assert.Equal(ErrorCodes.NotFound, Assert.IsType<Refusal>(_unpaid.Find(new SessionId("s"), "k")).Code);
     }
 
     [Fact]
     public void Oldest_session_is_evicted_at_capacity()
     {
-        for (var i = 0; i <= FetchLimits.UnpaidSessions; i++)
+        for (var i = 0; i <= FetchLimits.MaxUnpaidSessions; i++)
         {
-            _unpaid.Note(Fetch($"s{i}", "a"), true, TooDear);
+            _unpaid.Record(Fetch($"s{i}", "a"), true, TooDear);
         }
 
         Assert.Equal((null, "a"), (Found("s0"), Found("s1")));
@@ -50,9 +50,9 @@ public class UnpaidFetchesTests
     [Fact]
     public void Repeated_lookup_with_the_same_key_returns_the_same_request_after_it_is_paid()
     {
-        _unpaid.Note(Fetch("s", "a"), true, TooDear);
+        _unpaid.Record(Fetch("s", "a"), true, TooDear);
         var first = _unpaid.Find(new SessionId("s"), "k");
-        _unpaid.Note(Fetch("s", "a"), true, Answer(FetchPayment.Paid));
+        _unpaid.Record(Fetch("s", "a"), true, Answer(FetchPayment.Paid));
         Assert.Same(first, _unpaid.Find(new SessionId("s"), "k"));
         Assert.Null(Found("s"));
     }

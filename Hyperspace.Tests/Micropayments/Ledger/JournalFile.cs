@@ -87,12 +87,12 @@ internal sealed class JournalFile : IDisposable
     public static string Dump(string path)
     {
         using var file = LedgerFile.OpenToRead(path);
-        using var names = file.Command("SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY name");
+        using var names = file.CreateCommand("SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY name");
         using var tables = names.ExecuteReader();
         var text = new System.Text.StringBuilder();
         while (tables.Read())
         {
-            using var rows = file.Command($"SELECT * FROM {tables.GetString(0)} ORDER BY 1, 2");
+            using var rows = file.CreateCommand($"SELECT * FROM {tables.GetString(0)} ORDER BY 1, 2");
             using var reader = rows.ExecuteReader();
             while (reader.Read())
             {

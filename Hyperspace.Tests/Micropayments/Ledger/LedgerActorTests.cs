@@ -150,7 +150,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
         _meshWorks = true;
         await UntilAsync(s => s.Local.Single().Published);
         Assert.All(_published, p =>
-            Assert.Equal(round.Round, RoundState.NameOf((long)SettlementRecords.Read(p.Data, _time.GetUtcNow(), out _)!.Content.RoundMs))
+            Assert.Equal(round.Round, RoundState.FormatName((long)SettlementRecords.Read(p.Data, _time.GetUtcNow(), out _)!.Content.RoundMs))
         );
         Assert.Equal(2, _published.Count);
     }

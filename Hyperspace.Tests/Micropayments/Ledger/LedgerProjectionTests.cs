@@ -40,7 +40,7 @@ public class LedgerProjectionTests
                 page.Flush();
             }
 
-            new LedgerProjection(reader, ledger).Step((size % 7) + 1);
+            new LedgerProjection(reader, ledger).ProjectPage((size % 7) + 1);
         }
 
         using (var ledger = LedgerFile.Open(cut, out var replaced))
@@ -58,11 +58,11 @@ public class LedgerProjectionTests
     {
         using var journal = new JournalFile();
         journal.Add(Payments(5));
-        using var ledger = OpenLedger.Open(journal.Options, Self, out _);
+        using var ledger = LedgerStore.Open(journal.Options, Self, out _);
         CatchUp(ledger.Projection);
         var account = Account.Peer(ChannelPair.Payer.PeerId.ToString()).Name;
-        var first = ledger.Queries.Statement(account, null, 0, 2);
-        var rest = ledger.Queries.Statement(account, "USDC", first.Next, 10);
+        var first = ledger.Queries.GetStatement(account, null, 0, 2);
+        var rest = ledger.Queries.GetStatement(account, "USDC", first.Next, 10);
         Assert.Equal(["10", "20"], first.Lines.Select(l => l.Balance.Units));
         Assert.Equal(["30", "40", "50"], rest.Lines.Select(l => l.Balance.Units));
         Assert.Equal(0, rest.Next);
@@ -70,16 +70,16 @@ public class LedgerProjectionTests
         Assert.Equal("payee-channel-" + ChannelPair.ChannelId + "#2", first.Lines[0].EntryId);
         Assert.Equal(journal.Now, first.Lines[0].Time);
         Assert.Equal("r0", first.Lines[0].Memo);
-        Assert.Empty(ledger.Queries.Statement(account, "EUR", 0, 10).Lines);
+        Assert.Empty(ledger.Queries.GetStatement(account, "EUR", 0, 10).Lines);
 
-        var all = ledger.Queries.Balances("", "", 10);
+        var all = ledger.Queries.GetBalances("", "", 10);
         Assert.Equal(["channel:" + ChannelPair.ChannelId, "income", account], all.Balances.Select(b => b.Account));
         Assert.Equal(new LedgerBalance("income", new("-50", "USDC"), new("0", "USDC"), new("50", "USDC")), all.Balances[1]);
         Assert.Null(all.Next);
-        var page = ledger.Queries.Balances("", "", 2);
+        var page = ledger.Queries.GetBalances("", "", 2);
         Assert.Equal("income", page.Next);
-        Assert.Equal([account], ledger.Queries.Balances("", page.Next!, 2).Balances.Select(b => b.Account));
-        Assert.Equal([account], ledger.Queries.Balances("peer:", "", 2).Balances.Select(b => b.Account));
+        Assert.Equal([account], ledger.Queries.GetBalances("", page.Next!, 2).Balances.Select(b => b.Account));
+        Assert.Equal([account], ledger.Queries.GetBalances("peer:", "", 2).Balances.Select(b => b.Account));
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public class LedgerProjectionTests
         journal.Add(id, new PayeeChannelEvents.Refunded("c", 30, ByteString.Empty, "search"));
         journal.Add(id, new PayeeChannelEvents.Metered("d", 2, 2, "write"));
         journal.Add(id, new PayeeChannelEvents.Metered("d", 3, 5, "write"));
-        using var ledger = OpenLedger.Open(journal.Options, Self, out _);
+        using var ledger = LedgerStore.Open(journal.Options, Self, out _);
         CatchUp(ledger.Projection);
         Assert.Equal([("search", "30", 1), (null, "10", 1), ("translate", "5", 1), ("write", "5", 1)], Sums(ledger.Income.Sum(IncomeBy.Tool, null, 10)));
         Assert.Equal([(ChannelPair.Payer.PeerId.ToString(), "50", 4)], Sums(ledger.Income.Sum(IncomeBy.Buyer, null, 10)));
@@ -116,11 +116,11 @@ public class LedgerProjectionTests
         var events = Payments(3).Select(e => e.Event).ToList();
         journal.Add("payee-channel-" + ChannelPair.ChannelId, events[0]);
         journal.Add("payee-channel-" + ChannelPair.ChannelId, new ChannelBatch(events[1..]));
-        using var ledger = OpenLedger.Open(journal.Options, Self, out _);
+        using var ledger = LedgerStore.Open(journal.Options, Self, out _);
         CatchUp(ledger.Projection);
         Assert.Equal(
             ["#2", "#2.1", "#2.2"],
-            ledger.Queries.Statement("income", null, 0, 10).Lines.Select(l => l.EntryId[("payee-channel-" + ChannelPair.ChannelId).Length..])
+            ledger.Queries.GetStatement("income", null, 0, 10).Lines.Select(l => l.EntryId[("payee-channel-" + ChannelPair.ChannelId).Length..])
         );
         Assert.Equal((2L, 3L), (ledger.Position.Events, ledger.Position.Entries));
         Assert.True(Audit(journal, ledger).Ok);
@@ -135,9 +135,9 @@ public class LedgerProjectionTests
         journal.Add("payee-channel-" + ChannelPair.ChannelId, SerializerIds.Micropayments, "voucher-taken:1", [0xff]);
         journal.Add("somebody-else", 4711, "", [1]);
         journal.Run("DELETE FROM journal WHERE ordering = 3");
-        using var ledger = OpenLedger.Open(journal.Options, Self, out _);
+        using var ledger = LedgerStore.Open(journal.Options, Self, out _);
         CatchUp(ledger.Projection);
-        Assert.Equal([new("serializer 4711", 1), new("voucher-taken:1", 1), new("voucher-taken:9", 1)], ledger.Queries.Skipped());
+        Assert.Equal([new("serializer 4711", 1), new("voucher-taken:1", 1), new("voucher-taken:9", 1)], ledger.Queries.GetSkippedEvents());
         Assert.Equal(6, ledger.Position.Events);
         Assert.Equal(1, ledger.Position.Entries);
 
@@ -155,10 +155,10 @@ public class LedgerProjectionTests
         journal.Add(Payments(3));
         void Reopen(string? because)
         {
-            using var ledger = OpenLedger.Open(journal.Options, Self, out var replaced);
+            using var ledger = LedgerStore.Open(journal.Options, Self, out var replaced);
             CatchUp(ledger.Projection);
             Assert.Equal(because, replaced);
-            Assert.Equal("-30", ledger.Queries.Of("income")[0].Balance.Units);
+            Assert.Equal("-30", ledger.Queries.GetAccountBalances("income")[0].Balance.Units);
         }
 
         Reopen(null);
@@ -179,7 +179,7 @@ public class LedgerProjectionTests
     public void Ledger_file_has_owner_only_permissions()
     {
         using var journal = new JournalFile();
-        using var ledger = OpenLedger.Open(journal.Options, Self, out _);
+        using var ledger = LedgerStore.Open(journal.Options, Self, out _);
         foreach (var path in Directory.GetFiles(journal.Directory, LedgerFile.FileName + "*"))
         {
             if (!OperatingSystem.IsWindows())
@@ -194,7 +194,7 @@ public class LedgerProjectionTests
     {
         using var journal = new JournalFile();
         journal.Add(Payments(4));
-        using var ledger = OpenLedger.Open(journal.Options, Self, out _);
+        using var ledger = LedgerStore.Open(journal.Options, Self, out _);
         CatchUp(ledger.Projection);
         var audit = Audit(journal, ledger);
         Assert.True(audit.Ok, string.Join("; ", audit.Differences));
@@ -233,7 +233,7 @@ public class LedgerProjectionTests
             Assert.True(Audit(journal, ledger).Ok);
         }
 
-        var other = new ChannelStatements(ledger.Queries.Channels(), new ChannelTotals([], []));
+        var other = new ChannelStatements(ledger.Queries.GetChannelBooks(), new ChannelTotals([], []));
         Assert.Contains(
             "but the channel reports nothing",
             Assert.Single(new LedgerAuditor(journal.Options).Run(null, other, default).Differences),
@@ -248,17 +248,17 @@ public class LedgerProjectionTests
         var peer = TwoPeers.After(moves).A;
         using var journal = new JournalFile();
         journal.Add(peer.Journal);
-        using var ledger = OpenLedger.Open(journal.Options, Self, out _);
+        using var ledger = LedgerStore.Open(journal.Options, Self, out _);
         CatchUp(ledger.Projection);
-        var totals = new ChannelTotals([.. peer.Paying.Values.SelectMany(p => p.History().Channels)], [.. peer.Receiving.Values.Select(r => r.View())]);
-        var audit = new LedgerAuditor(journal.Options).Run(null, new ChannelStatements(ledger.Queries.Channels(), totals), default);
+        var totals = new ChannelTotals([.. peer.Paying.Values.SelectMany(p => p.GetHistory().Channels)], [.. peer.Receiving.Values.Select(r => r.ToView())]);
+        var audit = new LedgerAuditor(journal.Options).Run(null, new ChannelStatements(ledger.Queries.GetChannelBooks(), totals), default);
         Assert.True(audit.Ok, string.Join("; ", audit.Differences));
         Assert.Equal(totals.Paying.Count + totals.Receiving.Count, audit.Channels);
     }
 
     internal static void CatchUp(LedgerProjection projection, int pageSize = LedgerProjection.PageSize)
     {
-        while (projection.Step(pageSize) > 0) { }
+        while (projection.ProjectPage(pageSize) > 0) { }
     }
 
     /// <summary>Returns the events of a channel opened to this peer, with the given number of payments of 10 each.</summary>
@@ -274,16 +274,16 @@ public class LedgerProjectionTests
         yield return (id, new PayeeChannelEvents.Delivered("r0"));
     }
 
-    private static LedgerAudit Audit(JournalFile journal, OpenLedger ledger) => new LedgerAuditor(journal.Options).Run(null, Statements(ledger), default);
+    private static LedgerAudit Audit(JournalFile journal, LedgerStore ledger) => new LedgerAuditor(journal.Options).Run(null, Statements(ledger), default);
 
-    private static ChannelStatements Statements(OpenLedger ledger) =>
+    private static ChannelStatements Statements(LedgerStore ledger) =>
         new(
-            ledger.Queries.Channels(),
+            ledger.Queries.GetChannelBooks(),
             new ChannelTotals(
                 [],
                 [
                     .. ledger
-                        .Queries.Channels()
+                        .Queries.GetChannelBooks()
                         .Values.OfType<PayeeBook>()
                         .Select(b => new PayeeChannelView(
                             b.ChannelId,

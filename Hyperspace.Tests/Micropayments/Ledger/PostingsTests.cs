@@ -29,7 +29,7 @@ public class PostingsTests
             var books = Fold(peer);
             var inFlight = peer.Paying.Values.Aggregate(0UL, (sum, c) => sum + c.InFlightMicro);
             var paid = peer.Paying.Values.Aggregate(0UL, (sum, c) =>
-                sum + c.AcceptedMicro + c.Used.Aggregate(0UL, (used, u) => used + (u.IsClosed ? u.SettledMicro : u.AcceptedMicro))
+                sum + c.AcceptedMicro + c.EarlierChannels.Aggregate(0UL, (used, u) => used + (u.IsClosed ? u.SettledMicro : u.AcceptedMicro))
             );
             var spent = peer.Receiving.Values.Aggregate(0UL, (sum, c) => sum + c.SpentMicro);
             Assert.Equal(-(Int128)spent, books.Balance(Account.Income));
@@ -37,7 +37,7 @@ public class PostingsTests
             Assert.Equal((Int128)spent - paid - inFlight, books.Balance(Account.Peer(peer == world.A ? world.B.Id : world.A.Id)));
             Assert.Equal(
                 (Int128)inFlight,
-                peer.Paying.Values.SelectMany(p => p.History().Channels)
+                peer.Paying.Values.SelectMany(p => p.GetHistory().Channels)
                     .Aggregate((Int128)0, (sum, c) => sum + books.Balance(Account.Channel(c.ChannelId!.Value)))
             );
             Assert.All(peer.Receiving.Keys, id => Assert.Equal(0, books.Balance(Account.Channel(id))));
@@ -74,9 +74,9 @@ public class PostingsTests
     public void External_payment_reduces_the_debt()
     {
         var books = new Books();
-        books.Post("channel-list", new ChannelListEvents.CreditLimited("p", Currency.Usdc, 5));
-        books.Post("channel-list", new ChannelListEvents.MoneyMoved("p", Amount.MicroUsdc(30), IsReceived: true, "r", null));
-        books.Post("channel-list", new ChannelListEvents.MoneyMoved("p", Amount.MicroUsdc(10), IsReceived: false, null, null));
+        books.Post("channel-list", new ChannelListEvents.CreditLimitSet("p", Currency.Usdc, 5));
+        books.Post("channel-list", new ChannelListEvents.ExternalPaymentRecorded("p", Amount.MicroUsdc(30), IsReceived: true, "r", null));
+        books.Post("channel-list", new ChannelListEvents.ExternalPaymentRecorded("p", Amount.MicroUsdc(10), IsReceived: false, null, null));
         Assert.Equal((-20, 20), ((int)books.Balance(Account.Peer("p")), (int)books.Balance(Account.Cash)));
     }
 
@@ -167,8 +167,8 @@ public class PostingsTests
         Assert.Equal(7, books.Balance(Account.Gas(5), Entry.Wei));
         Assert.Equal(-7, books.Balance(Account.Wallet(5), Entry.Wei));
         Assert.Equal((Int128)BigInteger.Pow(10, 20), books.Balance(Account.Gas(6), Entry.Wei));
-        Assert.Null(Postings.Of("chain-transactions", null, new ChainEvents.Executed("never wanted", hash, true, 1, hash, 1, 1, at)));
-        Assert.Null(Postings.Of("chain-transactions", new IntentBook(5), new ChainEvents.Executed("a", hash, true, 1, hash, 1, BigInteger.Pow(2, 200), at)));
+        Assert.Null(Postings.FromEvent("chain-transactions", null, new ChainEvents.Executed("never wanted", hash, true, 1, hash, 1, 1, at)));
+        Assert.Null(Postings.FromEvent("chain-transactions", new IntentBook(5), new ChainEvents.Executed("a", hash, true, 1, hash, 1, BigInteger.Pow(2, 200), at)));
     }
 
     [Fact]
@@ -187,7 +187,7 @@ public class PostingsTests
         Happened(new ChargeEvents.Retried(Signed("0x02", 30).PaymentId));
         var payer = Account.Peer("eip155:5:0x" + new string('a', 40));
         Assert.Equal((100, 30, -130), ((int)books.Balance(Account.Wallet(5, token)), (int)books.Balance(payer), (int)books.Balance(Account.Income)));
-        Assert.Null(Postings.Of("charge-0xaaaa:USDC", null, new ChargeEvents.Settled("never accepted", "0xabc", "77")));
+        Assert.Null(Postings.FromEvent("charge-0xaaaa:USDC", null, new ChargeEvents.Settled("never accepted", "0xabc", "77")));
     }
 
     [Fact]
@@ -220,16 +220,16 @@ public class PostingsTests
         Happened(Signed("k", 2, "ses_1"));
         Happened(Signed("l", 1, ""));
         Happened(new FetchEvents.Refused("k", 1));
-        Assert.Equal(-120, books.Balance(Account.Peer(Account.AddressOf(5, payee))));
+        Assert.Equal(-120, books.Balance(Account.Peer(Account.FormatAccountId(5, payee))));
         Happened(new FetchEvents.Paid("k", 2, "0xabc"));
         Happened(new FetchEvents.Paid("l", 1, null));
         Happened(new FetchEvents.Unused("k", 1));
-        Assert.Equal(0, books.Balance(Account.Peer(Account.AddressOf(5, payee))));
+        Assert.Equal(0, books.Balance(Account.Peer(Account.FormatAccountId(5, payee))));
         Assert.Equal(
             (40, 40, -80),
             ((int)books.Balance(Account.Session(new("ses_1"))), (int)books.Balance(Account.Expense), (int)books.Balance(Account.Wallet(5, token)))
         );
-        Assert.Null(Postings.Of("fetches", null, new FetchEvents.Paid("never signed", 1, null)));
+        Assert.Null(Postings.FromEvent("fetches", null, new FetchEvents.Paid("never signed", 1, null)));
     }
 
     [Fact]
@@ -315,16 +315,16 @@ public class PostingsTests
     [Fact]
     public void Out_of_sequence_event_has_no_posting()
     {
-        Assert.Null(Postings.Of("payee-channel-0x01", null, new PayeeChannelEvents.Delivered("r")));
-        Assert.Null(Postings.Of("payer-channel-k", null, new PayerChannelEvents.Confirmed()));
+        Assert.Null(Postings.FromEvent("payee-channel-0x01", null, new PayeeChannelEvents.Delivered("r")));
+        Assert.Null(Postings.FromEvent("payer-channel-k", null, new PayerChannelEvents.Confirmed()));
         Assert.Null(
-            Postings.Of(
+            Postings.FromEvent(
                 "payer-channel-k",
                 new PayerBook(new("0x01"), "p", Currency.Usdc, 1, "", "", false),
                 new PayerChannelEvents.Resolved("never issued", true)
             )
         );
-        Assert.Null(Postings.Of("payee-channel-0x01", null, "something else"));
+        Assert.Null(Postings.FromEvent("payee-channel-0x01", null, "something else"));
     }
 
     [Theory]
@@ -332,17 +332,17 @@ public class PostingsTests
     [InlineData(1, 0)]
     public void Unbalanced_entry_throws(int debit, int credit) =>
         Assert.Throws<InvalidOperationException>(() =>
-            Entry.Of("", new(LineKind.Earned, Account.Income, Currency.Usdc, debit), new EntryLine(LineKind.Earned, Account.Expense, Currency.Usdc, credit))
+            Entry.Create("", new(LineKind.Earned, Account.Income, Currency.Usdc, debit), new EntryLine(LineKind.Earned, Account.Expense, Currency.Usdc, credit))
         );
 
     [Fact]
     public void Lines_in_different_currencies_do_not_balance_each_other()
     {
         Assert.Throws<InvalidOperationException>(() =>
-            Entry.Of("", new(LineKind.Fee, Account.Gas(1), Entry.Wei, 5), new EntryLine(LineKind.Fee, Account.Wallet(1), Currency.Usdc, -5))
+            Entry.Create("", new(LineKind.Fee, Account.Gas(1), Entry.Wei, 5), new EntryLine(LineKind.Fee, Account.Wallet(1), Currency.Usdc, -5))
         );
-        Assert.Null(Entry.Of("", Entry.Move(LineKind.Fee, Entry.Wei, 0, Account.Gas(1), Account.Wallet(1))));
-        Assert.Equal(2, Entry.Of("", Entry.Move(LineKind.Fee, Entry.Wei, (Int128)1 << 100, Account.Gas(1), Account.Wallet(1)))!.Lines.Count);
+        Assert.Null(Entry.Create("", Entry.Transfer(LineKind.Fee, Entry.Wei, 0, Account.Gas(1), Account.Wallet(1))));
+        Assert.Equal(2, Entry.Create("", Entry.Transfer(LineKind.Fee, Entry.Wei, (Int128)1 << 100, Account.Gas(1), Account.Wallet(1)))!.Lines.Count);
     }
 
     [Theory]
@@ -353,7 +353,7 @@ public class PostingsTests
     public void Used_credit_is_the_net_debt(long position, ulong limit, long used, long left)
     {
         var credit = new NetCredit(limit, position);
-        Assert.Equal((used, left), ((long)credit.UsedMicro, (long)credit.LeftMicro));
+        Assert.Equal((used, left), ((long)credit.UsedMicro, (long)credit.AvailableMicro));
         Assert.True(credit.Covers((ulong)left));
         Assert.False(credit.Covers((ulong)left + 1));
     }
@@ -398,8 +398,8 @@ public class PostingsTests
 
         public void Post(string id, object happened)
         {
-            var bookId = Postings.BookIdOf(id, happened);
-            var posting = Postings.Of(id, _known.GetValueOrDefault(bookId), happened);
+            var bookId = Postings.GetBookId(id, happened);
+            var posting = Postings.FromEvent(id, _known.GetValueOrDefault(bookId), happened);
             Assert.NotNull(posting);
             _known[bookId] = posting.Book;
             if (posting.Closed is { } closed)

@@ -100,28 +100,28 @@ public class SettlementRecordsTests
     {
         using var journal = new JournalFile();
         journal.Add(LedgerProjectionTests.Payments(1));
-        using var ledger = OpenLedger.Open(journal.Options, B, out _);
+        using var ledger = LedgerStore.Open(journal.Options, B, out _);
         LedgerProjectionTests.CatchUp(ledger.Projection);
-        var balances = ledger.Queries.Balances("", "", 10);
-        ledger.Settlements.Keep(Received(A, Round, 1));
+        var balances = ledger.Queries.GetBalances("", "", 10);
+        ledger.Settlements.Store(Received(A, Round, 1));
         for (var i = 0; i < 300; i++)
         {
-            ledger.Settlements.Keep(Received($"stranger{i}", Round, 2));
+            ledger.Settlements.Store(Received($"stranger{i}", Round, 2));
         }
 
         for (var i = 0; i < 70; i++)
         {
-            ledger.Settlements.Keep(Received(A, Round - ((i + 1) * 1000), 3));
+            ledger.Settlements.Store(Received(A, Round - ((i + 1) * 1000), 3));
         }
 
-        ledger.Settlements.Keep(Received(A, Round, 4, wallMs: 0));
+        ledger.Settlements.Store(Received(A, Round, 4, wallMs: 0));
         using var file = LedgerFile.OpenToRead(Path.Combine(journal.Directory, LedgerFile.FileName));
-        Assert.Equal(SettlementTable.MaxOfKnown, file.Number("SELECT count(*) FROM heard WHERE known = 1"));
-        Assert.Equal(SettlementTable.MaxOfStrangers, file.Number("SELECT count(*) FROM heard WHERE known = 0"));
+        Assert.Equal(SettlementTable.MaxPartsPerCounterparty, file.QueryInt64("SELECT count(*) FROM heard WHERE known = 1"));
+        Assert.Equal(SettlementTable.MaxStrangerParts, file.QueryInt64("SELECT count(*) FROM heard WHERE known = 0"));
         var heard = ledger.Settlements.Read(Round).Received;
-        Assert.Equal(SettlementTable.MaxHeard, heard.Count);
+        Assert.Equal(SettlementTable.MaxReceivedParts, heard.Count);
         Assert.Equal((A, "1"), (heard[0].PeerId, heard[0].Lines[0].Net.Units));
-        Assert.Equal(balances.Balances, ledger.Queries.Balances("", "", 10).Balances);
+        Assert.Equal(balances.Balances, ledger.Queries.GetBalances("", "", 10).Balances);
     }
 
     [Fact]
@@ -151,11 +151,11 @@ public class SettlementRecordsTests
         foreach (var second in seconds.Order())
         {
             var time = DateTimeOffset.FromUnixTimeSeconds(second);
-            var start = state.StartOf(time, Period);
+            var start = state.GetRoundStart(time, Period);
             Assert.True(start > state.LastStartMs && start + (long)Period.TotalMilliseconds > time.ToUnixTimeMilliseconds());
             Assert.Equal(0, start % (long)Period.TotalMilliseconds);
             Assert.True(!RoundState.IsDue(start, time, Period, early: false));
-            Assert.Equal(start, RoundState.Parse(RoundState.NameOf(start)));
+            Assert.Equal(start, RoundState.Parse(RoundState.FormatName(start)));
             if (RoundState.IsDue(start, time, Period, early: true))
             {
                 state = state.Apply(new LedgerEvents.RoundClosed(start, 1, []));

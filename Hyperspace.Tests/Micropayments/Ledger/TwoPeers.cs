@@ -147,14 +147,14 @@ internal sealed class TwoPeers
         public Lane(Peer payer, Peer payee)
         {
             (_payer, _payee, _key) = (payer, payee, new ChannelKey(payee.Id, Currency.Usdc));
-            _terms = MutualCredit.TermsOf(payee.Identity, new PeerOptions { DataDirectory = "", MaxCreditMicro = 5_000 });
+            _terms = MutualCredit.GetTerms(payee.Identity, new PeerOptions { DataDirectory = "", MaxCreditMicro = 5_000 });
             _payer.Paying[_key] = new PayerChannelState(_key) { Window = 4 };
             OpenAnother();
         }
 
         private PayerChannelState Payer => _payer.Paying[_key];
 
-        private ChannelId ChannelId => ChannelIds.ToId(ChannelIds.Of(Payer.Terms!));
+        private ChannelId ChannelId => ChannelIds.ToId(ChannelIds.Compute(Payer.Terms!));
 
         public void Pay(ulong priceMicro)
         {
@@ -254,7 +254,7 @@ internal sealed class TwoPeers
 
         public void OpenAnother()
         {
-            if (!Payer.InFlight.IsEmpty || Payer.Used.Count > 4)
+            if (!Payer.InFlight.IsEmpty || Payer.EarlierChannels.Count > 4)
             {
                 return;
             }
@@ -299,14 +299,14 @@ internal sealed class TwoPeers
         public void CloseReplaced()
         {
             if (
-                Payer.History().Channels.FirstOrDefault(c => c.Phase == ChannelPhase.Replaced) is { ChannelId: { } id }
+                Payer.GetHistory().Channels.FirstOrDefault(c => c.Phase == ChannelPhase.Replaced) is { ChannelId: { } id }
                 && Payer.FindReplaced(id) is { } replaced
             )
             {
-                var final = new VoucherSigner(_payer.Identity.Wallet).Sign(replaced.Terms, replaced.FinalMicro(0, 0));
+                var final = new VoucherSigner(_payer.Identity.Wallet).Sign(replaced.Terms, replaced.GetFinalMicro(0, 0));
                 var decision = _payee.Receiving[id].Decide(new PayeeChannelCommands.Close(id, _payer.PayerId, final), _payee.PayerId);
                 Happened(id.Value, decision);
-                Happened(PayerChannelState.End(replaced, ChannelRpc.Standing((PayeeChannelView)decision.Reply))!);
+                Happened(PayerChannelState.DecideClosed(replaced, ChannelRpc.ToStanding((PayeeChannelView)decision.Reply))!);
             }
         }
 

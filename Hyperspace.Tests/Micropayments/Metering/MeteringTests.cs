@@ -16,7 +16,7 @@ public class MeteringTests
     private static readonly PayerId PayerId = ChannelPair.PayerId;
 
     // These tests do not cover signatures, so verification is disabled.
-    private static readonly PayeeChannelState Open = (ChannelPair.OpenPayee with { Checks = (_, _) => _ => true }) with { Terms = ChannelPair.Terms };
+    private static readonly PayeeChannelState Open = (ChannelPair.OpenPayee with { VerifierFactory = (_, _) => _ => true }) with { Terms = ChannelPair.Terms };
 
     [Fact]
     public void Stream_is_charged_for_the_increase_in_its_total()
@@ -26,7 +26,7 @@ public class MeteringTests
         Assert.Null(state.Decide(Meter("s", 0, 100)).Event);
         Assert.Null(state.Decide(Meter("s", 0, 99)).Event);
         state = Do(state, Meter("s", 100, 250));
-        Assert.Equal((250UL, 250UL), (state.SpentMicro, state.View("s").RequestCost.MicroUnits));
+        Assert.Equal((250UL, 250UL), (state.SpentMicro, state.ToView("s").RequestCost.MicroUnits));
         var refused = Assert.IsType<VoucherRefused>(state.Decide(Meter("s", 250, 301)).Reply);
         Assert.Equal((ErrorCodes.PaymentInsufficient, 301UL), (refused.Code, refused.Required!.Value.MicroUnits));
     }
@@ -77,7 +77,7 @@ public class MeteringTests
             }
         }
 
-        Assert.True(state.Requests.Forgot);
+        Assert.True(state.Requests.HasEvicted);
         Assert.Equal(RecentRequests<PayeeRequest>.Capacity, state.Requests.OldestFirst.Count());
         Assert.Equal(4UL, ((PayeeChannelView)state.Decide(new PayeeChannelCommands.Resolve(ChannelPair.ChannelId, PayerId, "s")).Reply).RequestCost.MicroUnits);
 
@@ -108,7 +108,7 @@ public class MeteringTests
         Assert.Equal(ErrorCodes.ChannelNotFound, Assert.IsType<VoucherRefused>((Open with { Phase = ChannelPhase.Closed }).Decide(wait)).Code);
         Assert.Equal(
             (ErrorCodes.PaymentInsufficient, 100UL),
-            (((VoucherRefused)Open.Overdue(wait)).Code, ((VoucherRefused)Open.Overdue(wait)).Required!.Value.MicroUnits)
+            (((VoucherRefused)Open.GetTimeoutReply(wait)).Code, ((VoucherRefused)Open.GetTimeoutReply(wait)).Required!.Value.MicroUnits)
         );
     }
 
@@ -143,7 +143,7 @@ public class MeteringTests
 
                 Assert.InRange(state.SpentMicro, 0UL, state.AcceptedMicro);
                 Assert.Equal(totals.Values.Aggregate(0UL, (a, b) => a + b), state.SpentMicro);
-                Assert.All(totals, t => Assert.Equal(t.Value, state.View(t.Key).RequestCost.MicroUnits));
+                Assert.All(totals, t => Assert.Equal(t.Value, state.ToView(t.Key).RequestCost.MicroUnits));
             }
         );
 

@@ -24,7 +24,7 @@ public sealed class TokenMeterTests : PatientTestKit
         await TakeAsync(100);
         var events = await RunAsync(Tool(1), Tokens(100));
         Assert.Equal(Enumerable.Range(0, 100).Select(i => $"t{i}"), events.Cast<MeteredEvent.Paid>().SelectMany(p => p.Texts));
-        Assert.All(events.Cast<MeteredEvent.Paid>(), p => Assert.InRange(p.Texts.Count, 1, TokenMeter.MaxBatch));
+        Assert.All(events.Cast<MeteredEvent.Paid>(), p => Assert.InRange(p.Texts.Count, 1, TokenMeter.MaxBatchSize));
         Assert.Equal(100UL, ((MeteredEvent.Paid)events[^1]).Spent.MicroUnits);
     }
 
@@ -157,7 +157,7 @@ public sealed class TokenMeterTests : PatientTestKit
     /// <summary>A payee channel actor that runs the real state machine without persistence.</summary>
     private sealed class Payee : ReceiveActor, IWithTimers
     {
-        private PayeeChannelState _state = (ChannelPair.OpenPayee with { Checks = (_, _) => _ => true }) with { Terms = ChannelPair.Terms };
+        private PayeeChannelState _state = (ChannelPair.OpenPayee with { VerifierFactory = (_, _) => _ => true }) with { Terms = ChannelPair.Terms };
 
         public Payee()
         {
@@ -165,7 +165,7 @@ public sealed class TokenMeterTests : PatientTestKit
             Receive<PayeeChannelCommands.AddToBalance>(take =>
             {
                 PersistAndReply(_state.Decide(take));
-                waiters.Value.Answer(_state.Decide);
+                waiters.Value.ReplyToReady(_state.Decide);
             });
             Receive<MeteringCommands.Meter>(meter => PersistAndReply(_state.Decide(meter)));
             Receive<MeteringCommands.AwaitBalance>(wait =>
@@ -179,7 +179,7 @@ public sealed class TokenMeterTests : PatientTestKit
                     waiters.Value.Add(wait, Sender);
                 }
             });
-            Receive<BalanceWaiters.Overdue>(overdue => waiters.Value.Expire(overdue, _state.Overdue));
+            Receive<BalanceWaiters.WaitTimedOut>(overdue => waiters.Value.Expire(overdue, _state.GetTimeoutReply));
         }
 
         public ITimerScheduler Timers { get; set; } = null!;

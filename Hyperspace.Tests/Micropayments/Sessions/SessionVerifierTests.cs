@@ -25,23 +25,23 @@ public class SessionVerifierTests
     [Fact]
     public void Evm_and_tempo_challenges_include_their_escrow_and_the_client_channel()
     {
-        var challenges = MppChallenge.ReadAll(_desk.Ask(Route));
+        var challenges = MppChallenge.ReadAll(_desk.CreateChallenges(Route));
         Assert.Equal([("evm", "session"), ("tempo", "session")], challenges.Select(c => (c.Method, c.Intent)));
         var details = challenges.Select(c => CanonicalJson.FromBase64Url(c.Request)!["methodDetails"]!.AsObject()).ToList();
         Assert.Equal(
             ["0x" + string.Concat(Enumerable.Repeat("01", 20)), "0x" + string.Concat(Enumerable.Repeat("02", 20))],
-            details.Select(d => JsonObjectMembers.Of(d, "escrowContract")!)
+            details.Select(d => JsonObjectMembers.GetString(d, "escrowContract")!)
         );
-        Assert.All(details, d => Assert.Equal(ChannelId, JsonObjectMembers.Of(d, "channelId")));
-        Assert.Equal([null, "v1"], details.Select(d => JsonObjectMembers.Of(d, "sessionProtocol")));
+        Assert.All(details, d => Assert.Equal(ChannelId, JsonObjectMembers.GetString(d, "channelId")));
+        Assert.Equal([null, "v1"], details.Select(d => JsonObjectMembers.GetString(d, "sessionProtocol")));
     }
 
     [Fact]
     public void Chain_without_an_escrow_offers_no_session()
     {
-        Assert.False(Desk([Payer.Chain], 0).Takes(Currency.Usdc));
-        Assert.False(_desk.Takes(Currency.Parse("EURC")));
-        Assert.Single(Desk([Chain with { Escrow = null }], 0).Ask(Route));
+        Assert.False(Desk([Payer.Chain], 0).Accepts(Currency.Usdc));
+        Assert.False(_desk.Accepts(Currency.Parse("EURC")));
+        Assert.Single(Desk([Chain with { Escrow = null }], 0).CreateChallenges(Route));
     }
 
     [Theory]
@@ -51,7 +51,7 @@ public class SessionVerifierTests
     [InlineData("close", SessionAction.Close)]
     public void Credential_is_parsed_for_each_action(string action, object expected)
     {
-        var (credential, problem) = _desk.Read(Answer(1, Payload(action)), Route);
+        var (credential, problem) = _desk.ReadCredential(Answer(1, Payload(action)), Route);
         Assert.Null(problem);
         Assert.Equal(
             ((SessionAction)expected, ChannelId, 808080UL, ChannelDomain.Legacy),
@@ -74,18 +74,18 @@ public class SessionVerifierTests
     {
         var payload = Payload("voucher");
         payload[member] = value;
-        Assert.Equal("malformed-credential", _desk.Read(Answer(0, payload), Route).Problem?.Kind);
+        Assert.Equal("malformed-credential", _desk.ReadCredential(Answer(0, payload), Route).Problem?.Kind);
     }
 
     [Fact]
     public void Challenge_for_another_peer_resource_or_price_is_rejected()
     {
         var header = Answer(0, Payload("voucher"));
-        Assert.Equal("invalid-challenge", Desk([Chain], 1).Read(header, Route).Problem?.Kind);
-        Assert.Equal("invalid-challenge", _desk.Read(header, Route with { Path = "/pay/other" }).Problem?.Kind);
-        Assert.Equal("invalid-challenge", _desk.Read(header, Route with { UnitPrice = Amount.MicroUsdc(101) }).Problem?.Kind);
-        Assert.Equal("invalid-challenge", Desk([Chain with { Escrow = new byte[20] }], 0).Read(header, Route).Problem?.Kind);
-        Assert.Equal("malformed-credential", _desk.Read("Payment e30", Route).Problem?.Kind);
+        Assert.Equal("invalid-challenge", Desk([Chain], 1).ReadCredential(header, Route).Problem?.Kind);
+        Assert.Equal("invalid-challenge", _desk.ReadCredential(header, Route with { Path = "/pay/other" }).Problem?.Kind);
+        Assert.Equal("invalid-challenge", _desk.ReadCredential(header, Route with { UnitPrice = Amount.MicroUsdc(101) }).Problem?.Kind);
+        Assert.Equal("invalid-challenge", Desk([Chain with { Escrow = new byte[20] }], 0).ReadCredential(header, Route).Problem?.Kind);
+        Assert.Equal("malformed-credential", _desk.ReadCredential("Payment e30", Route).Problem?.Kind);
     }
 
     [Fact]
@@ -99,21 +99,21 @@ public class SessionVerifierTests
     [Fact]
     public void Receipt_has_the_fields_that_mppx_sessions_require()
     {
-        var credential = _desk.Read(Answer(1, Payload("voucher")), Route).Credential!;
-        var receipt = StreamEvents.ReceiptOf(credential, Amount.MicroUsdc(300), Amount.MicroUsdc(200), 2, DateTimeOffset.UnixEpoch).ToJson();
+        var credential = _desk.ReadCredential(Answer(1, Payload("voucher")), Route).Credential!;
+        var receipt = StreamEvents.CreateReceipt(credential, Amount.MicroUsdc(300), Amount.MicroUsdc(200), 2, DateTimeOffset.UnixEpoch).ToJson();
         Assert.Equal(
             ["tempo", "session", "success", ChannelId, ChannelId, "300", "200", credential.ChallengeId],
             ((string[])["method", "intent", "status", "reference", "channelId", "acceptedCumulative", "spent", "challengeId"]).Select(name =>
-                JsonObjectMembers.Of(receipt, name)
+                JsonObjectMembers.GetString(receipt, name)
             )
         );
-        Assert.Equal(2UL, JsonObjectMembers.NumberOf(receipt, "units"));
+        Assert.Equal(2UL, JsonObjectMembers.GetUInt64(receipt, "units"));
     }
 
     private static SessionVerifier Desk(IReadOnlyList<ChainOptions> chains, byte secret) =>
         new(Options, chains, new byte[20], new ChallengeKey(Enumerable.Repeat(secret, 32).ToArray()), RandomNumberGenerator.GetBytes);
 
-    private string Answer(int which, JsonObject payload) => new MppCredential(MppChallenge.ReadAll(_desk.Ask(Route))[which], payload, null).ToHeader();
+    private string Answer(int which, JsonObject payload) => new MppCredential(MppChallenge.ReadAll(_desk.CreateChallenges(Route))[which], payload, null).ToHeader();
 
     private static JsonObject Payload(string action) =>
         new()

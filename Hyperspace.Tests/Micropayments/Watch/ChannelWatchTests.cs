@@ -23,7 +23,7 @@ namespace Hyperspace.Tests.Micropayments.Watch;
 public sealed class ChannelWatchTests
 {
     private const ulong ChainId = 808080;
-    private static readonly ChannelWatch Quick = new() { Interval = TimeSpan.FromMilliseconds(50), SettleAtMicro = 500 };
+    private static readonly ChannelWatchPolicy Quick = new() { Interval = TimeSpan.FromMilliseconds(50), SettleThresholdMicro = 500 };
 
     [Theory]
     [InlineData(true, ChannelPhase.Open, 499UL, 0UL, 0UL, 0)]
@@ -63,7 +63,7 @@ public sealed class ChannelWatchTests
             Settled = Amount.MicroUsdc(settled),
             CloseRequestedAt = closeRequestedAt,
         };
-        Assert.Equal((WatchStep)step, Quick.Decide(view));
+        Assert.Equal((ChannelWatchAction)step, Quick.Decide(view));
     }
 
     [SkippableFact]
@@ -115,7 +115,7 @@ public sealed class ChannelWatchTests
     {
         private ChannelId Id => ChannelIds.ToId(Channel.Id);
 
-        private PayerId PayerId => ChannelIds.PayerOf(ChainId, Channel.Payer.Address.Span);
+        private PayerId PayerId => ChannelIds.GetPayerId(ChainId, Channel.Payer.Address.Span);
 
         public static async Task<Payee> StartAsync(string label, ulong deposit = 5_000)
         {

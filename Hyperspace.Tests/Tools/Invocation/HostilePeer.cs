@@ -32,7 +32,7 @@ internal sealed class HostilePeer : IAsyncDisposable
     private HostilePeer(PeerIdentity identity, Libp2pSwitch network)
     {
         (Identity, _switch, _rpc) = (identity, network, new RpcService(network));
-        Terms = MutualCredit.TermsOf(identity, new PeerOptions { DataDirectory = "" });
+        Terms = MutualCredit.GetTerms(identity, new PeerOptions { DataDirectory = "" });
         Binding = identity.Binding;
         Standing = query => new ChannelStanding
         {
@@ -171,7 +171,7 @@ internal sealed class HostilePeer : IAsyncDisposable
         Identity.Keys.Dispose();
     }
 
-    private static ByteString IdOf(RpcCall call) => ByteString.CopyFrom(ChannelIds.Of(OpenChannel.Parser.ParseFrom(call.Payload.Span).Terms));
+    private static ByteString IdOf(RpcCall call) => ByteString.CopyFrom(ChannelIds.Compute(OpenChannel.Parser.ParseFrom(call.Payload.Span).Terms));
 
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> Once(IMessage message)
     {

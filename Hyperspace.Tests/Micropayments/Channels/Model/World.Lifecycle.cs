@@ -110,7 +110,7 @@ internal sealed partial class World
             return;
         }
 
-        var (final, refunds) = (Payer.FinalMicro(0), Payer.CallRefundsMicro);
+        var (final, refunds) = (Payer.GetFinalMicro(0), Payer.CallRefundsMicro);
         _network.Add(() =>
         {
             var decision = Payee.Decide(
@@ -120,7 +120,7 @@ internal sealed partial class World
             if (decision.Reply is VoucherRefused { Required: { } required, Channel: { } standing })
             {
                 refunds = standing.CallRefunds.MicroUnits;
-                final = Payer.FinalMicro(required.MicroUnits, refunds);
+                final = Payer.GetFinalMicro(required.MicroUnits, refunds);
                 decision = Payee.Decide(
                     new PayeeChannelCommands.Close(ChannelPair.ChannelId, _payerId, Signed(final)) { CallRefundsMicro = refunds },
                     new("payee")
@@ -140,7 +140,7 @@ internal sealed partial class World
 
     private void OnClosed(PayeeChannelView view)
     {
-        if (Payer is { IsClosing: true, InFlight.IsEmpty: true } && Payer.End(Standing(view)) is { } closed)
+        if (Payer is { IsClosing: true, InFlight.IsEmpty: true } && Payer.DecideClosed(Standing(view)) is { } closed)
         {
             _payer.Commit(closed, () => { });
         }
@@ -190,7 +190,7 @@ internal sealed partial class World
             return;
         }
 
-        if (Payee is { Phase: ChannelPhase.Closing, ClosingProblem: null } && _chain.HasReverted($"close-{Payee.ClosingAttempts}"))
+        if (Payee is { Phase: ChannelPhase.Closing, CloseError: null } && _chain.HasReverted($"close-{Payee.ClosingAttempts}"))
         {
             _payee.Commit(new PayeeChannelEvents.ClosingFailed("reverted"), () => { });
         }
@@ -303,7 +303,7 @@ internal sealed partial class World
                 Payee.DepositMicro
                     <= Math.Max(
                         Payer.DepositMicro,
-                        Math.Max(Payer.ToppingUpMicro, _payer.State.Used.Sum(u => (decimal)u.DepositMicro) is var used ? (ulong)used : 0)
+                        Math.Max(Payer.ToppingUpMicro, _payer.State.EarlierChannels.Sum(u => (decimal)u.DepositMicro) is var used ? (ulong)used : 0)
                     ),
                 "The payee's deposit exceeds every deposit that the payer declared"
             );
@@ -311,7 +311,7 @@ internal sealed partial class World
     }
 
     /// <summary>The highest voucher amount that the payer's journal has recorded for this channel.</summary>
-    private ulong SignedEver => Payer.Used.IsEmpty ? Payer.SignedMicro : Payer.Used[^1].SignedMicro;
+    private ulong SignedEver => Payer.EarlierChannels.IsEmpty ? Payer.SignedMicro : Payer.EarlierChannels[^1].SignedMicro;
 
     private void CheckEnd()
     {
@@ -330,10 +330,10 @@ internal sealed partial class World
 
         if (!_forced)
         {
-            var closed = Assert.Single(Payer.Used);
+            var closed = Assert.Single(Payer.EarlierChannels);
             Assert.Equal((Payee.SpentMicro, Payee.SpentMicro, Payee.DepositMicro), (closed.SettledMicro, closed.AcceptedMicro, closed.DepositMicro));
             Assert.Equal(Payee.CallRefundsMicro, closed.CallRefundsMicro);
-            Assert.Equal(Payee.SpentMicro, _resolvedByPayer.Keys.Aggregate(0UL, (sum, requestId) => sum + Payer.OutcomeOf(requestId)!.Cost.MicroUnits));
+            Assert.Equal(Payee.SpentMicro, _resolvedByPayer.Keys.Aggregate(0UL, (sum, requestId) => sum + Payer.GetOutcome(requestId)!.Cost.MicroUnits));
             Assert.Equal(Payee.SettledMicro, closed.SettledMicro);
             foreach (var (requestId, accepted) in _resolvedByPayer)
             {

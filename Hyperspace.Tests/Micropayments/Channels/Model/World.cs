@@ -14,7 +14,7 @@ internal sealed partial class World
 {
     private const ulong Tokens = 10_000;
     private static readonly ByteString Good = ByteString.CopyFromUtf8("signed");
-    private static readonly ByteString Id = ByteString.CopyFrom(ChannelIds.Of(ChannelPair.Terms));
+    private static readonly ByteString Id = ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms));
     private readonly Random _random;
     private readonly bool _onChain;
     private readonly PayerId _payerId;
@@ -36,7 +36,7 @@ internal sealed partial class World
         _random = new Random(seed);
         _onChain = _random.Next(2) == 0;
         var terms = ChannelPair.Terms;
-        _payerId = _onChain ? ChannelIds.PayerOf(terms.ChainId, terms.Payer.Span) : ChannelPair.PayerId;
+        _payerId = _onChain ? ChannelIds.GetPayerId(terms.ChainId, terms.Payer.Span) : ChannelPair.PayerId;
         _chain = new EscrowModel(Tokens, terms.Payer.Memory, ChannelPair.PayeeTerms.Payee.Memory, ChannelPair.PayeeTerms.Token.Memory);
         _payer = new(new PayerChannelState(ChannelPair.Key) { Window = _random.Next(1, 9) }, (state, e) => state.Apply(e));
         _payee = new(
@@ -307,5 +307,5 @@ internal sealed partial class World
             Signature = Good,
         };
 
-    private static ChannelStanding Standing(PayeeChannelView view) => ChannelRpc.Standing(view);
+    private static ChannelStanding Standing(PayeeChannelView view) => ChannelRpc.ToStanding(view);
 }

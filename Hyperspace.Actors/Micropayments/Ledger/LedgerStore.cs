@@ -8,13 +8,13 @@ using Hyperspace.Actors.Persistence.Sqlite;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>An open ledger file and the journal that it is projected from. This type is not thread-safe.</summary>
-internal sealed class OpenLedger : IDisposable
+internal sealed class LedgerStore : IDisposable
 {
     private readonly IJournalReader _journal;
     private readonly LedgerFile _file;
     private RowWriter? _shared;
 
-    private OpenLedger(IJournalReader journal, LedgerFile file, string self)
+    private LedgerStore(IJournalReader journal, LedgerFile file, string self)
     {
         (_journal, _file) = (journal, file);
         Projection = new LedgerProjection(journal, file);
@@ -32,29 +32,29 @@ internal sealed class OpenLedger : IDisposable
     public SettlementTable Settlements { get; }
 
     /// <summary>The position up to which the journal has been projected.</summary>
-    public LedgerPosition Position => _file.Position();
+    public LedgerPosition Position => _file.GetPosition();
 
     /// <summary>Opens the ledger file and the journal. A ledger that is corrupt, outdated, or built from a different journal is recreated.</summary>
     /// <param name="options">The options that specify the locations of the ledger and the journal.</param>
     /// <param name="self">This peer's ID.</param>
-    /// <param name="replaced">The reason that the existing ledger was discarded, or null if no ledger was discarded.</param>
+    /// <param name="discardReason">The reason that the existing ledger was discarded, or null if no ledger was discarded.</param>
     /// <exception cref="DbException">The ledger file or the journal cannot be opened.</exception>
-    public static OpenLedger Open(PeerOptions options, string self, out string? replaced)
+    public static LedgerStore Open(PeerOptions options, string self, out string? discardReason)
     {
         var path = Path.Combine(options.DataDirectory, LedgerFile.FileName);
         var journal = JournalAccess.Read(options, Journals.Payments);
         try
         {
-            var ledger = new OpenLedger(journal, LedgerFile.Open(path, out replaced), self);
-            if (ledger.Projection.Fits())
+            var ledger = new LedgerStore(journal, LedgerFile.Open(path, out discardReason), self);
+            if (ledger.Projection.MatchesJournal())
             {
                 return ledger;
             }
 
             ledger._file.Dispose();
             SqliteFile.Delete(path);
-            replaced = "it was built from a different journal";
-            return new OpenLedger(journal, LedgerFile.Open(path, out _), self);
+            discardReason = "it was built from a different journal";
+            return new LedgerStore(journal, LedgerFile.Open(path, out _), self);
         }
         catch
         {
@@ -65,9 +65,9 @@ internal sealed class OpenLedger : IDisposable
 
     /// <summary>Loads received settlements from the peer's database and replicates later changes to it. Does nothing if the peer has no database.</summary>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
-    public void Share(Func<RowWriter>? share)
+    public void EnableReplication(Func<RowWriter>? createWriter)
     {
-        _shared = share?.Invoke();
+        _shared = createWriter?.Invoke();
         _shared?.Capture(_file.Connection);
     }
 

@@ -9,33 +9,33 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 /// Caches the on-chain token balances of payers. Balances must be checked because addresses are free to create and an unfunded authorization is worthless. This
 /// type is thread-safe.
 /// </summary>
-internal sealed class PayerFunds(IChains chains, TimeProvider time)
+internal sealed class PayerBalanceCache(IChains chains, TimeProvider time)
 {
     private const int Capacity = 10_000;
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(5);
-    private readonly ConcurrentDictionary<(ulong ChainId, string Payer), (Task<ulong> Micro, DateTimeOffset At)> _read = new();
+    private readonly ConcurrentDictionary<(ulong ChainId, string Payer), (Task<ulong> Micro, DateTimeOffset At)> _balances = new();
 
     /// <summary>Returns an address's token balance. The value is at most 30 seconds old.</summary>
     /// <param name="chainId">The ID of a configured chain.</param>
     /// <param name="currency">The currency of the chain's token.</param>
     /// <param name="payer">The payer's address, in the form <c>0x…</c>.</param>
     /// <exception cref="IOException">The chain cannot be queried.</exception>
-    public async Task<Amount> OfAsync(ulong chainId, Currency currency, string payer)
+    public async Task<Amount> GetBalanceAsync(ulong chainId, Currency currency, string payer)
     {
         var now = time.GetUtcNow();
-        if (_read.TryGetValue((chainId, payer), out var known) && now - known.At < MaxAge && !known.Micro.IsFaulted && !known.Micro.IsCanceled)
+        if (_balances.TryGetValue((chainId, payer), out var cached) && now - cached.At < MaxAge && !cached.Micro.IsFaulted && !cached.Micro.IsCanceled)
         {
-            return new Amount(await known.Micro.ConfigureAwait(false), currency);
+            return new Amount(await cached.Micro.ConfigureAwait(false), currency);
         }
 
-        if (_read.Count >= Capacity)
+        if (_balances.Count >= Capacity)
         {
-            _read.Clear();
+            _balances.Clear();
         }
 
         var reading = ReadAsync(chainId, payer);
-        _read[(chainId, payer)] = (reading, now);
+        _balances[(chainId, payer)] = (reading, now);
         return new Amount(await reading.ConfigureAwait(false), currency);
     }
 

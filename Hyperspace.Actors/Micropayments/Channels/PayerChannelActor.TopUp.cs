@@ -8,13 +8,13 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Increases the deposit.</content>
 internal sealed partial class PayerChannelActor
 {
-    private readonly List<IActorRef> _toppers = [];
+    private readonly List<IActorRef> _topUpWaiters = [];
     private bool _isCallingTopUp;
 
-    private void CommandsOfToppingUp()
+    private void RegisterTopUpHandlers()
     {
-        Command(OnceReconciled<PayerChannelCommands.TopUp>(TopUp));
-        Command<TopUpAnswered>(OnTopUp);
+        Command(AfterReconciliation<PayerChannelCommands.TopUp>(TopUp));
+        Command<TopUpReplied>(OnTopUp);
         Command<RetryTopUp>(_ => ResumeTopUp());
     }
 
@@ -27,15 +27,15 @@ internal sealed partial class PayerChannelActor
         }
         else if (begun is null && State.ToppingUpMicro == 0)
         {
-            CommitAndTell(null, State.View());
+            CommitAndReply(null, State.ToView());
         }
         else
         {
             var sender = Sender;
-            _toppers.Add(sender);
+            _topUpWaiters.Add(sender);
             Commit(begun, ResumeTopUp, refused =>
             {
-                _toppers.Remove(sender);
+                _topUpWaiters.Remove(sender);
                 sender.Tell(refused);
             });
         }
@@ -46,34 +46,34 @@ internal sealed partial class PayerChannelActor
         if (State is { ToppingUpMicro: > 0, Terms: { } terms } && !_isCallingTopUp)
         {
             _isCallingTopUp = true;
-            var id = ChannelIds.ToId(ChannelIds.Of(terms));
+            var id = ChannelIds.ToId(ChannelIds.Compute(terms));
             CallTopUpAsync(State.Payee, terms, State)
-                .PipeTo(Self, success: answer => answer with { ChannelId = id }, failure: e => new TopUpAnswered(null, e.Message) { ChannelId = id });
+                .PipeTo(Self, success: response => response with { ChannelId = id }, failure: e => new TopUpReplied(null, e.Message) { ChannelId = id });
         }
     }
 
-    private async Task<TopUpAnswered> CallTopUpAsync(string payee, ChannelTerms terms, PayerChannelState state)
+    private async Task<TopUpReplied> CallTopUpAsync(string payee, ChannelTerms terms, PayerChannelState state)
     {
         if (state.Funded && await _payer.Escrow.TopUpAsync(terms, state.DepositMicro, state.ToppingUpMicro).ConfigureAwait(false) is { } refusal)
         {
             return EscrowTransactions.IsFinal(refusal)
-                ? new TopUpAnswered(new ChannelReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message }, null)
-                : new TopUpAnswered(null, refusal.Message);
+                ? new TopUpReplied(new ChannelReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message }, null)
+                : new TopUpReplied(null, refusal.Message);
         }
 
-        var (reply, failure) = await _payer.Payees.TopUpAsync(payee, ChannelIds.Of(terms), state.ToppingUpMicro).ConfigureAwait(false);
+        var (reply, failure) = await _payer.Payees.TopUpAsync(payee, ChannelIds.Compute(terms), state.ToppingUpMicro).ConfigureAwait(false);
 
         // The escrow deposit is authoritative. If the payee has not seen it yet, retry instead of treating the reply as a refusal.
         return state.Funded && !(reply is { Standing: { } standing } && standing.DepositMicro >= state.ToppingUpMicro)
-            ? new TopUpAnswered(null, failure ?? reply?.RefusedMessage)
-            : new TopUpAnswered(reply, failure);
+            ? new TopUpReplied(null, failure ?? reply?.RefusedMessage)
+            : new TopUpReplied(reply, failure);
     }
 
-    private void OnTopUp(TopUpAnswered answered)
+    private void OnTopUp(TopUpReplied response)
     {
         _isCallingTopUp = false;
         ChannelFaults.Hit(ChannelFaults.PayerTopUpAnswered);
-        if (State.ToppingUpMicro > 0 && !State.Is(answered.ChannelId))
+        if (State.ToppingUpMicro > 0 && !State.IsOpenChannel(response.ChannelId))
         {
             // Reconciliation replaced the channel, and the pending top-up now applies to the new channel.
             ResumeTopUp();
@@ -83,44 +83,44 @@ internal sealed partial class PayerChannelActor
         if (State.ToppingUpMicro == 0)
         {
             // Reconciliation completed the top-up in the meantime.
-            TellAll(_toppers, State.View());
-            Raised(State.View());
+            ReplyToAll(_topUpWaiters, State.ToView());
+            CompleteAutoTopUp(State.ToView());
             return;
         }
 
-        if (answered.Reply is null)
+        if (response.Reply is null)
         {
             // The payee may have applied the top-up, so retry until the payee confirms or rejects it.
             var unreachable = new Refusal(
                 ErrorCodes.PeerUnreachable,
-                $"Could not reach the payee to increase the deposit. The request will be retried automatically. {answered.Failure}"
+                $"Could not reach the payee to increase the deposit. The request will be retried automatically. {response.Failure}"
             );
-            TellAll(_toppers, unreachable);
-            Raised(unreachable);
-            Retry(new RetryTopUp());
+            ReplyToAll(_topUpWaiters, unreachable);
+            CompleteAutoTopUp(unreachable);
+            ScheduleRetry(new RetryTopUp());
             return;
         }
 
         _retryAfter = TimeSpan.Zero;
-        var raised = answered.Reply.Standing is { Known: true } standing && standing.DepositMicro >= State.ToppingUpMicro;
-        var refusal = new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to increase the deposit: {Cut(answered.Reply.RefusedMessage)}");
+        var raised = response.Reply.Standing is { Known: true } standing && standing.DepositMicro >= State.ToppingUpMicro;
+        var refusal = new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to increase the deposit: {Truncate(response.Reply.RefusedMessage)}");
         Commit(
             new PayerChannelEvents.TopUpEnded(raised ? State.ToppingUpMicro : State.DepositMicro),
             () =>
             {
-                TellAll(_toppers, raised ? State.View() : refusal);
-                Raised(raised ? State.View() : refusal);
-                Next();
+                ReplyToAll(_topUpWaiters, raised ? State.ToView() : refusal);
+                CompleteAutoTopUp(raised ? State.ToView() : refusal);
+                ProcessQueue();
             },
             failed =>
             {
-                TellAll(_toppers, failed);
-                Raised(failed);
+                ReplyToAll(_topUpWaiters, failed);
+                CompleteAutoTopUp(failed);
             }
         );
     }
 
-    private sealed record TopUpAnswered(ChannelReply? Reply, string? Failure)
+    private sealed record TopUpReplied(ChannelReply? Reply, string? Failure)
     {
         public ChannelId? ChannelId { get; init; }
     }

@@ -5,9 +5,9 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
 /// <summary>Selects the offer to pay from a 402 response.</summary>
-internal static class Offers
+internal static class OfferSelector
 {
-    private const string NoStripe =
+    private const string StripeNotConfigured =
         "The server charges cards through Stripe, but this peer has no card configured. Set stripe-key (HYPERSPACE_STRIPE_KEY) to your Stripe "
             + "secret key and stripe-payment-method (HYPERSPACE_STRIPE_PAYMENT_METHOD) to a card in that account, and restart the peer.";
 
@@ -15,7 +15,7 @@ internal static class Offers
     /// Selects the first valid offer that uses a configured token in the requested currency and is within the maximum price. MPP offers are preferred, then
     /// x402 offers, then card charges. If no offer qualifies, returns a refusal with the reason for each.
     /// </summary>
-    /// <param name="answer">The 402 response.</param>
+    /// <param name="response">The 402 response.</param>
     /// <param name="body">The request body.</param>
     /// <param name="maxPrice">The maximum amount to pay.</param>
     /// <param name="chains">The configured chains.</param>
@@ -23,7 +23,7 @@ internal static class Offers
     /// <param name="withAuthorization">Whether the caller already set the <c>Authorization</c> header, which then cannot carry a payment credential.</param>
     /// <param name="now">The current time.</param>
     public static (PaymentOffer? Offer, ChainOptions? Chain, Refusal? Refusal) Choose(
-        HttpAnswer answer,
+        BufferedHttpResponse response,
         byte[] body,
         Amount maxPrice,
         IReadOnlyList<ChainOptions> chains,
@@ -33,13 +33,13 @@ internal static class Offers
     )
     {
         var reasons = new List<string>();
-        var tooDear = false;
-        foreach (var offer in Read(answer, body, withAuthorization, now, reasons).OrderBy(offer => offer is StripeOffer))
+        var isOverMaxPrice = false;
+        foreach (var offer in Read(response, body, withAuthorization, now, reasons).OrderBy(offer => offer is StripeOffer))
         {
             var chain = chains.FirstOrDefault(c => c.ChainId == offer.ChainId);
             var reason =
-                offer is TokenOffer token ? WhyNot(token, chain, maxPrice.Currency)
-                : !hasStripe ? NoStripe
+                offer is TokenOffer token ? Validate(token, chain, maxPrice.Currency)
+                : !hasStripe ? StripeNotConfigured
                 : maxPrice.Currency.Code is not ("USDC" or "USD") ? $"The price is in USD, not {maxPrice.Currency}."
                 : null;
             if (reason is null && offer.Micro <= maxPrice.MicroUnits)
@@ -47,19 +47,19 @@ internal static class Offers
                 return (offer, chain, null);
             }
 
-            tooDear |= reason is null;
+            isOverMaxPrice |= reason is null;
             reasons.Add(reason ?? $"The price is {new Amount(offer.Micro, maxPrice.Currency)}, which exceeds the maximum of {maxPrice}.");
         }
 
-        var why = reasons.Count > 0 ? string.Join(' ', reasons.Distinct().Take(8)) : "The response contains no MPP or x402 offer.";
+        var details = reasons.Count > 0 ? string.Join(' ', reasons.Distinct().Take(8)) : "The response contains no MPP or x402 offer.";
         return (
             null,
             null,
-            new Refusal(ErrorCodes.PaymentRequired, $"The server requires payment. {why} {(tooDear ? "Increase the maximum price to pay." : "Nothing was signed.")}")
+            new Refusal(ErrorCodes.PaymentRequired, $"The server requires payment. {details} {(isOverMaxPrice ? "Increase the maximum price to pay." : "Nothing was signed.")}")
         );
     }
 
-    private static string? WhyNot(TokenOffer offer, ChainOptions? chain, Currency currency) =>
+    private static string? Validate(TokenOffer offer, ChainOptions? chain, Currency currency) =>
         chain is null ? $"Chain {offer.ChainId} is not configured."
         : !chain.Token.Address.Span.SequenceEqual(offer.Token) ? $"Token {Evm.Hex.Encode(offer.Token)} is not the configured token for chain {offer.ChainId}."
         : offer.TokenName is { } name && name != chain.Token.Name ? "The token's name does not match the configured name."
@@ -67,12 +67,12 @@ internal static class Offers
         : chain.Token.Currency != currency.Code ? $"The price is in {chain.Token.Currency}, not {currency}."
         : null;
 
-    private static List<PaymentOffer> Read(HttpAnswer answer, byte[] body, bool withAuthorization, DateTimeOffset now, List<string> reasons)
+    private static List<PaymentOffer> Read(BufferedHttpResponse response, byte[] body, bool withAuthorization, DateTimeOffset now, List<string> reasons)
     {
         var offers = new List<PaymentOffer>();
-        Try(reasons, () =>
+        CollectErrors(reasons, () =>
         {
-            foreach (var challenge in MppChallenges.Parse(answer.WwwAuthenticate))
+            foreach (var challenge in MppChallenges.Parse(response.WwwAuthenticate))
             {
                 if (withAuthorization && !challenge.ContainsKey("header"))
                 {
@@ -80,13 +80,13 @@ internal static class Offers
                 }
                 else
                 {
-                    Try(reasons, () => offers.Add(MppChallenges.Read(challenge, body, now)));
+                    CollectErrors(reasons, () => offers.Add(MppChallenges.Read(challenge, body, now)));
                 }
             }
         });
-        if (answer.Headers.GetValueOrDefault(X402Offers.RequiredHeader.ToLowerInvariant()) is { } required)
+        if (response.Headers.GetValueOrDefault(X402Offers.RequiredHeader.ToLowerInvariant()) is { } required)
         {
-            Try(reasons, () =>
+            CollectErrors(reasons, () =>
             {
                 foreach (var (offer, reason) in X402Offers.Read(required, now))
                 {
@@ -105,7 +105,7 @@ internal static class Offers
         return offers;
     }
 
-    private static void Try(List<string> reasons, Action read)
+    private static void CollectErrors(List<string> reasons, Action read)
     {
         try
         {

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Watch;
 
 /// <summary>The action to take for an incoming on-chain channel.</summary>
-internal enum WatchStep
+internal enum ChannelWatchAction
 {
     /// <summary>No action is needed.</summary>
     None,
@@ -19,33 +19,33 @@ internal enum WatchStep
 }
 
 /// <summary>The policy that determines when incoming on-chain channels are checked, settled and closed.</summary>
-internal sealed record ChannelWatch
+internal sealed record ChannelWatchPolicy
 {
     /// <summary>The polling interval. The value must be much shorter than the grace period, <see cref="EscrowCalls.CloseGraceSeconds"/>.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The accepted but unsettled amount that triggers a settlement, in micro-units.</summary>
-    public ulong SettleAtMicro { get; init; } = 1_000_000;
+    public ulong SettleThresholdMicro { get; init; } = 1_000_000;
 
     /// <summary>Returns the action to take for a channel whose state was just refreshed from the escrow.</summary>
-    public WatchStep Decide(PayeeChannelView channel) =>
+    public ChannelWatchAction Decide(PayeeChannelView channel) =>
         channel switch
         {
-            { OnChain: false } or { Phase: ChannelPhase.Closed } => WatchStep.None,
+            { OnChain: false } or { Phase: ChannelPhase.Closed } => ChannelWatchAction.None,
 
             // Repeating the close has no effect on a closing channel, and restarts a close that failed.
-            { CloseRequestedAt: > 0 } => WatchStep.Close,
+            { CloseRequestedAt: > 0 } => ChannelWatchAction.Close,
             { Phase: ChannelPhase.Open }
-                when channel.Accepted.MicroUnits > channel.Settled.MicroUnits && channel.Accepted.MicroUnits - channel.Settled.MicroUnits >= SettleAtMicro =>
-                WatchStep.Settle,
-            _ => WatchStep.None,
+                when channel.Accepted.MicroUnits > channel.Settled.MicroUnits && channel.Accepted.MicroUnits - channel.Settled.MicroUnits >= SettleThresholdMicro =>
+                ChannelWatchAction.Settle,
+            _ => ChannelWatchAction.None,
         };
 
     /// <summary>
     /// Creates the transaction that claims the highest voucher, or returns null if no voucher exceeds the settled amount. The same voucher always produces the
     /// same intent.
     /// </summary>
-    public static ChainCommands.Submit? Settle(HighestVoucher highest) =>
+    public static ChainCommands.Submit? CreateSettleCommand(HighestVoucher highest) =>
         highest is { OnChain: true, Voucher: { } voucher } && voucher.CumulativeMicro > highest.SettledMicro
             ? new ChainCommands.Submit(
                 $"settle-{highest.ChannelId}-{voucher.CumulativeMicro}",

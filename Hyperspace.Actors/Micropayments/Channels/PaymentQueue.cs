@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>
 /// A FIFO queue of payments that are waiting for in-flight vouchers. The queue holds at most <see cref="ChannelLimits.MaxWaiting"/> payments.
 /// </summary>
-internal sealed class WaitingPayments(TimeProvider time, TimeSpan maxWait)
+internal sealed class PaymentQueue(TimeProvider time, TimeSpan maxWait)
 {
     private readonly LinkedList<(PayerChannelCommands.Pay Pay, IActorRef Sender, long Since)> _payments = new();
 
@@ -48,20 +48,20 @@ internal sealed class WaitingPayments(TimeProvider time, TimeSpan maxWait)
     }
 
     /// <summary>Removes and returns the payments that have exceeded the maximum wait time.</summary>
-    public IReadOnlyList<(PayerChannelCommands.Pay Pay, IActorRef Sender)> TakeOverdue()
+    public IReadOnlyList<(PayerChannelCommands.Pay Pay, IActorRef Sender)> TakeExpired()
     {
-        var overdue = new List<(PayerChannelCommands.Pay, IActorRef)>();
+        var expired = new List<(PayerChannelCommands.Pay, IActorRef)>();
         while (_payments.First is { } first && time.GetElapsedTime(first.Value.Since) > maxWait)
         {
-            overdue.Add((first.Value.Pay, first.Value.Sender));
+            expired.Add((first.Value.Pay, first.Value.Sender));
             _payments.RemoveFirst();
         }
 
-        return overdue;
+        return expired;
     }
 
     /// <summary>Removes all queued payments for a request and returns their senders.</summary>
-    public IReadOnlyList<IActorRef> Withdraw(string requestId)
+    public IReadOnlyList<IActorRef> Remove(string requestId)
     {
         var senders = new List<IActorRef>();
         for (var node = _payments.First; node is not null; )

@@ -12,10 +12,10 @@ internal sealed partial class ChargeActor
     private void CheckSettlements()
     {
         var now = _time.GetUtcNow();
-        Settle(_state.Due(_options, now));
-        foreach (var givenBack in _state.Abandoned(_options, now))
+        Settle(_state.GetDue(_options, now));
+        foreach (var refunded in _state.GetAbandonedRefunds(_options, now))
         {
-            PersistAndReply(new ChargeDecision(givenBack, new object()), ActorRefs.Nobody);
+            PersistAndReply(new ChargeDecision(refunded, new object()), ActorRefs.Nobody);
         }
     }
 
@@ -31,7 +31,7 @@ internal sealed partial class ChargeActor
             var id = payment.Authorization.PaymentId;
             if (_settling.Add(id))
             {
-                _state = _state with { Shown = _state.Shown.Add(id) };
+                _state = _state with { Submitted = _state.Submitted.Add(id) };
                 SubmitAsync(payment)
                     .PipeTo(Self, success: view => new SettlementProgress(id, view, null), failure: e => new SettlementProgress(id, null, e.Message));
             }
@@ -44,43 +44,43 @@ internal sealed partial class ChargeActor
     private async Task<ChainIntentView> SubmitAsync(ChargePayment payment)
     {
         var chain = _registry.Get<ActorKeys.Chain>();
-        var answer = await chain.Ask<object>(ChargeSettlement.Of(payment), _times.Submit);
-        if (answer is ChainIntentView { Status: ChainIntentStatus.Pending })
+        var reply = await chain.Ask<object>(ChargeSettlement.CreateIntent(payment), _times.SubmitTimeout);
+        if (reply is ChainIntentView { Status: ChainIntentStatus.Pending })
         {
-            answer = await chain.Ask<object>(new ChainCommands.Await(payment.IntentId, _times.Await), _times.Await + _times.Submit);
+            reply = await chain.Ask<object>(new ChainCommands.Await(payment.IntentId, _times.ConfirmationTimeout), _times.ConfirmationTimeout + _times.SubmitTimeout);
         }
 
-        return answer is ChainIntentView view
+        return reply is ChainIntentView view
             ? view
-            : throw new InvalidOperationException(answer is Refusal refusal ? refusal.Message : $"Unexpected reply from the chain actor: {answer.GetType().Name}.");
+            : throw new InvalidOperationException(reply is Refusal refusal ? refusal.Message : $"Unexpected reply from the chain actor: {reply.GetType().Name}.");
     }
 
-    private void OnSettlement(SettlementProgress news)
+    private void OnSettlement(SettlementProgress progress)
     {
-        _settling.Remove(news.PaymentId);
-        if (news.Failure is not null)
+        _settling.Remove(progress.PaymentId);
+        if (progress.Failure is not null)
         {
-            Log.Warning("Settlement of a charge from {0} did not complete; will retry: {1}", _state.PayerKey, news.Failure);
+            Log.Warning("Settlement of a charge from {0} did not complete; will retry: {1}", _state.PayerKey, progress.Failure);
             return;
         }
 
-        switch (_state.Decide(news.PaymentId, news.View!))
+        switch (_state.Decide(progress.PaymentId, progress.View!))
         {
             case null:
                 // A pending transaction is not a failure. The next settlement check polls it again.
                 break;
-            case var happening:
-                if (happening is ChargeEvents.Failed failed)
+            case var evt:
+                if (evt is ChargeEvents.Failed failed)
                 {
                     Log.Warning("Settlement of a charge from {0} failed; the amount is now owed: {1}", _state.PayerKey, failed.Reason);
                 }
 
-                PersistAndReply(new ChargeDecision(happening, new object()), ActorRefs.Nobody);
+                PersistAndReply(new ChargeDecision(evt, new object()), ActorRefs.Nobody);
                 break;
         }
     }
 
-    private void WatchDue()
+    private void UpdateSettlementTimer()
     {
         if (_state.UnsettledMicro == 0)
         {

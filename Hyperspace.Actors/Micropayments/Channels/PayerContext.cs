@@ -11,16 +11,16 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="DepositMicro">The deposit to propose for a new channel, in micro-units.</param>
 /// <param name="Window">The maximum number of in-flight vouchers per channel.</param>
 /// <param name="Time">The time provider.</param>
-/// <param name="Times">The payer's timeouts and retry delays.</param>
+/// <param name="Timeouts">The payer's timeouts and retry delays.</param>
 /// <param name="NewSalt">A function that returns 32 random bytes for the salt of a new channel.</param>
-internal sealed record Payer(
+internal sealed record PayerContext(
     PeerIdentity Identity,
     PayeeClient Payees,
     EscrowTransactions Escrow,
     ulong DepositMicro,
     int Window,
     TimeProvider Time,
-    PayerTimes Times,
+    PayerTimeouts Timeouts,
     Func<byte[]> NewSalt
 )
 {

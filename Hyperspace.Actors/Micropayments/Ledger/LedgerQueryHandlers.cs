@@ -1,0 +1,37 @@
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Actors.Micropayments.Ledger;
+
+/// <summary>Validates and executes ledger queries.</summary>
+internal static class LedgerQueryHandlers
+{
+    public static object Handle(LedgerQueries queries, LedgerCommands.GetBalances m) =>
+        ValidateLimit(m.Limit) ?? ValidateName("prefix", m.Prefix) ?? ValidateName("after", m.After) ?? (object)queries.GetBalances(m.Prefix ?? "", m.After ?? "", m.Limit);
+
+    public static object Handle(LedgerQueries queries, LedgerCommands.GetStatement m) =>
+        ValidateLimit(m.Limit) ?? ValidateName("account", m.Account) ?? ValidateCurrency(m.Currency) ?? (object)queries.GetStatement(m.Account, m.Currency, m.After, m.Limit);
+
+    public static object Handle(IncomeTable income, LedgerCommands.GetIncome m) => ValidateLimit(m.Limit) ?? (object)income.Sum(m.By, m.Since, m.Limit);
+
+    public static object Handle(SettlementTable settlements, LedgerCommands.GetSettlements m) =>
+        m.Round is null ? settlements.Read(null)
+        : RoundState.Parse(m.Round) is { } start ? settlements.Read(start)
+        : new Refusal(ErrorCodes.InvalidParams, $"Invalid round '{m.Round}': expected the start of its period, such as 20261123T075000Z.");
+
+    private static Refusal? ValidateLimit(int limit) =>
+        limit is >= 1 and <= LedgerQueries.MaxRows
+            ? null
+            : new Refusal(ErrorCodes.InvalidParams, $"The limit must be an integer from 1 to {LedgerQueries.MaxRows}.");
+
+    private static Refusal? ValidateName(string parameterName, string? name) =>
+        name is null || name.Length <= Account.MaxLength - 16
+            ? null
+            : new Refusal(ErrorCodes.InvalidParams, $"The '{parameterName}' value must be at most {Account.MaxLength - 16} characters long.");
+
+    private static Refusal? ValidateCurrency(string? currency) =>
+        currency is null || Currency.TryParse(currency, out _)
+            ? null
+            : new Refusal(ErrorCodes.InvalidParams, "Invalid currency: expected a code of 2 to 12 uppercase letters or digits, such as USDC.");
+}
