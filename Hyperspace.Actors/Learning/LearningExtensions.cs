@@ -109,7 +109,7 @@ public static class LearningExtensions
             return new OutcomeReflector();
         }
 
-        var reflector = new ChatReflector(ModelClients.Chat(endpoint), time);
+        var reflector = new ChatReflector(ModelClients.CreateChatClient(endpoint), time);
         system.CloseAfterTermination(reflector.Dispose);
         return reflector;
     }

@@ -76,15 +76,15 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _commits = new GroupCommit(store, () => self.Tell(Tick.Commit), WriteFailedRefusal);
         if (services.Embedder is { } model)
         {
-            if (model.Missing.Length == 0)
+            if (model.UnavailableReason.Length == 0)
             {
-                _embeddings = new CapabilityEmbeddings(store, _state.Index, model.NameOfVectors);
+                _embeddings = new CapabilityEmbeddings(store, _state.Index, model.VectorSpaceName);
                 var begin = BackgroundWork.For(Context.System, typeof(MatrixActor), services.Time);
                 _embedder = Context.ActorOf(ActorProps.Create(() => new EmbedderActor(self, model, begin)), "embedder");
             }
             else
             {
-                _log.Warning("The embedding model is unavailable, so search runs without it: {0}", model.Missing);
+                _log.Warning("The embedding model is unavailable, so search runs without it: {0}", model.UnavailableReason);
             }
         }
 

@@ -49,7 +49,7 @@ public static class MemoryExtensions
                     new LocalReplicas(store, resolver.GetService<TimeProvider>()),
                     secret,
                     new NoteTokenizer(stemmer),
-                    resolver.GetService<TextEmbedder>() is { Missing.Length: 0 } embedder ? embedder : null,
+                    resolver.GetService<TextEmbedder>() is { UnavailableReason.Length: 0 } embedder ? embedder : null,
                     rpc,
                     network,
                     new SyncClient(

@@ -11,29 +11,29 @@ namespace Hyperspace.Actors.Models;
 internal static class ModelClients
 {
     // The OpenAI package requires a key. The HTTP handler replaces this placeholder with the real key or removes it.
-    private const string NoKey = "none";
+    private const string PlaceholderKey = "none";
 
     /// <summary>Creates a chat client for a model endpoint.</summary>
-    public static IChatClient Chat(ModelEndpoint endpoint) =>
+    public static IChatClient CreateChatClient(ModelEndpoint endpoint) =>
         endpoint.Api == ModelWire.Ollama
-            ? Ollama(endpoint, ModelHttp.MaxAnswerBytes)
-            : OpenAi(endpoint, ModelHttp.MaxAnswerBytes).GetChatClient(endpoint.Model).AsIChatClient();
+            ? CreateOllamaClient(endpoint, ModelHttp.MaxResponseBytes)
+            : CreateOpenAiClient(endpoint, ModelHttp.MaxResponseBytes).GetChatClient(endpoint.Model).AsIChatClient();
 
-    /// <summary>Creates an embedding generator that accepts responses of up to <paramref name="maxAnswerBytes"/> bytes.</summary>
-    public static IEmbeddingGenerator<string, Embedding<float>> Embedder(ModelEndpoint endpoint, int maxAnswerBytes) =>
+    /// <summary>Creates an embedding generator that accepts responses of up to <paramref name="maxResponseBytes"/> bytes.</summary>
+    public static IEmbeddingGenerator<string, Embedding<float>> CreateEmbeddingGenerator(ModelEndpoint endpoint, int maxResponseBytes) =>
         endpoint.Api == ModelWire.Ollama
-            ? Ollama(endpoint, maxAnswerBytes)
-            : OpenAi(endpoint, maxAnswerBytes).GetEmbeddingClient(endpoint.Model).AsIEmbeddingGenerator();
+            ? CreateOllamaClient(endpoint, maxResponseBytes)
+            : CreateOpenAiClient(endpoint, maxResponseBytes).GetEmbeddingClient(endpoint.Model).AsIEmbeddingGenerator();
 
-    private static OllamaApiClient Ollama(ModelEndpoint endpoint, int maxAnswerBytes) => new(ModelHttp.Create(endpoint, maxAnswerBytes), endpoint.Model);
+    private static OllamaApiClient CreateOllamaClient(ModelEndpoint endpoint, int maxResponseBytes) => new(ModelHttp.Create(endpoint, maxResponseBytes), endpoint.Model);
 
-    private static OpenAIClient OpenAi(ModelEndpoint endpoint, int maxAnswerBytes) =>
+    private static OpenAIClient CreateOpenAiClient(ModelEndpoint endpoint, int maxResponseBytes) =>
         new(
-            new ApiKeyCredential(NoKey),
+            new ApiKeyCredential(PlaceholderKey),
             new OpenAIClientOptions
             {
                 Endpoint = endpoint.Url,
-                Transport = new HttpClientPipelineTransport(ModelHttp.Create(endpoint, maxAnswerBytes)),
+                Transport = new HttpClientPipelineTransport(ModelHttp.Create(endpoint, maxResponseBytes)),
                 RetryPolicy = new ClientRetryPolicy(maxRetries: 0),
                 NetworkTimeout = Timeout.InfiniteTimeSpan,
             }

@@ -9,15 +9,15 @@ namespace Hyperspace.Actors.Models;
 internal static class ModelHttp
 {
     /// <summary>The default maximum size of a response, in bytes.</summary>
-    public const int MaxAnswerBytes = 1 << 20;
+    public const int MaxResponseBytes = 1 << 20;
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// Creates an HTTP client for a single endpoint. The client does not follow redirects, which could send the key to another host. It throws
-    /// <see cref="HttpRequestException"/> if a response exceeds <paramref name="maxAnswerBytes"/>. It has no timeout, so each call must set its own.
+    /// <see cref="HttpRequestException"/> if a response exceeds <paramref name="maxResponseBytes"/>. It has no timeout, so each call must set its own.
     /// </summary>
-    public static HttpClient Create(ModelEndpoint endpoint, int maxAnswerBytes = MaxAnswerBytes)
+    public static HttpClient Create(ModelEndpoint endpoint, int maxResponseBytes = MaxResponseBytes)
     {
         var sockets = new SocketsHttpHandler
         {
@@ -27,7 +27,7 @@ internal static class ModelHttp
             MaxResponseHeadersLength = 64,
             AutomaticDecompression = DecompressionMethods.None,
         };
-        return new HttpClient(new Endpoint(sockets, endpoint.ApiKey, maxAnswerBytes))
+        return new HttpClient(new EndpointHandler(sockets, endpoint.ApiKey, maxResponseBytes))
         {
             BaseAddress = new Uri(endpoint.Url.AbsoluteUri.TrimEnd('/') + '/'),
             Timeout = Timeout.InfiniteTimeSpan,
@@ -35,7 +35,7 @@ internal static class ModelHttp
     }
 
     /// <summary>Describes a failed call for the log. The description never includes the response body, which may quote the key or the request.</summary>
-    public static string ReasonOf(Exception failure) =>
+    public static string DescribeFailure(Exception failure) =>
         failure switch
         {
             System.ClientModel.ClientResultException { Status: > 0 } e => $"the endpoint returned HTTP status {e.Status}",
@@ -43,12 +43,12 @@ internal static class ModelHttp
             HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded } => "the response is too large",
             HttpRequestException e => $"the endpoint is unreachable ({e.HttpRequestError})",
             OperationCanceledException or TimeoutException => "the request timed out",
-            ModelAnswerException => failure.Message,
-            _ when failure.InnerException is { } inner => ReasonOf(inner),
+            ModelResponseException => failure.Message,
+            _ when failure.InnerException is { } inner => DescribeFailure(inner),
             _ => failure.GetType().Name,
         };
 
-    private sealed class Endpoint(HttpMessageHandler inner, string? key, int limit) : ResponseWrappingHandler(inner, (body, _) => new BoundedStream(body, limit))
+    private sealed class EndpointHandler(HttpMessageHandler inner, string? key, int limit) : ResponseWrappingHandler(inner, (body, _) => new BoundedStream(body, limit))
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
@@ -57,12 +57,12 @@ internal static class ModelHttp
         }
     }
 
-    private sealed class BoundedStream(Stream inner, long left) : CountedStream(inner)
+    private sealed class BoundedStream(Stream inner, long remainingBytes) : CountedStream(inner)
     {
         protected override void Count(ReadOnlySpan<byte> read)
         {
-            left -= read.Length;
-            if (left < 0)
+            remainingBytes -= read.Length;
+            if (remainingBytes < 0)
             {
                 throw new HttpRequestException(HttpRequestError.ConfigurationLimitExceeded, "The model's response exceeds the size limit.");
             }

@@ -57,7 +57,7 @@ public static class TasksExtensions
                     var (tasks, list) = (registry.Get<TaskRegion>(), registry.Get<TaskLists>());
                     var services = new TaskServices(registry, resolver.GetService<TimeProvider>());
                     var planner = resolver.GetService<PeerOptions>().Learning.Planner is { } model
-                        ? new ModelPlanner(ModelClients.Chat(model), services)
+                        ? new ModelPlanner(ModelClients.CreateChatClient(model), services)
                         : null;
                     registry.Register<ActorKeys.Tasks>(system.ActorOf(ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks"));
                     registry.Register<ActorKeys.Workers>(system.ActorOf(ActorProps.Create(() => new WorkersActor(services, network!, Random.Shared)), "workers"));

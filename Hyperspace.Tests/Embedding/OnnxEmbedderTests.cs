@@ -68,7 +68,7 @@ public class OnnxEmbedderTests
     {
         using var tiny = new TinyOnnxModel(Table, inputs: ["input_ids", "pixel_values"]);
         using var embedder = new OnnxEmbedder(tiny.Model);
-        var error = await Assert.ThrowsAsync<ModelAnswerException>(() => embedder.GenerateAsync(["wet"]));
+        var error = await Assert.ThrowsAsync<ModelResponseException>(() => embedder.GenerateAsync(["wet"]));
         Assert.Contains("pixel_values", error.Message, StringComparison.Ordinal);
     }
 
@@ -107,7 +107,7 @@ public class OnnxEmbedderTests
         alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
         Assert.Equal("soup", (await alice.SearchAsync("a soup"))[0].Capability.Name);
         using var embedder = new OnnxEmbedder(tiny.Model);
-        var error = await Assert.ThrowsAsync<ModelAnswerException>(() => embedder.GenerateAsync(["wet"]));
+        var error = await Assert.ThrowsAsync<ModelResponseException>(() => embedder.GenerateAsync(["wet"]));
         Assert.Contains("failed to load the model", error.Message, StringComparison.Ordinal);
     }
 
@@ -117,8 +117,8 @@ public class OnnxEmbedderTests
         using var tiny = new TinyOnnxModel(Table);
         foreach (var path in new[] { "/nowhere/libonnxruntime.so", tiny.Model.GetFilePath(OnnxModel.VocabularyFile) })
         {
-            Assert.Equal(0, OnnxLibrary.Find(path, out var missing));
-            Assert.Contains($"The file in {OnnxLibrary.Variable} could not be loaded", missing, StringComparison.Ordinal);
+            Assert.Equal(0, OnnxLibrary.LoadNativeLibrary(path, out var missing));
+            Assert.Contains($"The file in {OnnxLibrary.PathVariable} could not be loaded", missing, StringComparison.Ordinal);
         }
     }
 

@@ -142,7 +142,7 @@ public class ChatReflectorTests
         await using var stub = await StubModel.StartAsync();
         using var reflector = Reflector(stub, wire);
         async Task<string> ReasonAsync() =>
-            ModelHttp.ReasonOf(await Assert.ThrowsAnyAsync<Exception>(() => reflector.ReflectAsync(Finished(1.0), CancellationToken.None)));
+            ModelHttp.DescribeFailure(await Assert.ThrowsAnyAsync<Exception>(() => reflector.ReflectAsync(Finished(1.0), CancellationToken.None)));
 
         stub.Status = 500;
         Assert.Equal("the endpoint returned HTTP status 500", await ReasonAsync());
@@ -173,13 +173,13 @@ public class ChatReflectorTests
         }
 
         time.Advance(ChatReflector.RoundTimeout);
-        Assert.Equal("the request timed out", ModelHttp.ReasonOf(await Assert.ThrowsAnyAsync<Exception>(() => reflecting)));
+        Assert.Equal("the request timed out", ModelHttp.DescribeFailure(await Assert.ThrowsAnyAsync<Exception>(() => reflecting)));
         Assert.Single(stub.Requests);
 
         await stub.DisposeAsync();
         Assert.StartsWith(
             "the endpoint is unreachable",
-            ModelHttp.ReasonOf(await Assert.ThrowsAnyAsync<Exception>(() => reflector.ReflectAsync(Finished(1.0), CancellationToken.None))),
+            ModelHttp.DescribeFailure(await Assert.ThrowsAnyAsync<Exception>(() => reflector.ReflectAsync(Finished(1.0), CancellationToken.None))),
             StringComparison.Ordinal
         );
     }
@@ -190,7 +190,7 @@ public class ChatReflectorTests
         await using var stub = await StubModel.StartAsync();
         stub.Says = _ => Good;
         using var reflector = new ChatReflector(
-            ModelClients.Chat(new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "m", null)),
+            ModelClients.CreateChatClient(new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "m", null)),
             TimeProvider.System
         );
         await reflector.ReflectAsync(Finished(1.0), CancellationToken.None);
@@ -205,7 +205,7 @@ public class ChatReflectorTests
 
     private static ChatReflector Reflector(StubModel stub, ModelWire wire, TimeProvider? time = null) =>
         new(
-            ModelClients.Chat(new ModelEndpoint(wire, wire == ModelWire.OpenAI ? new Uri(stub.Url, "v1") : stub.Url, "small-model", Key)),
+            ModelClients.CreateChatClient(new ModelEndpoint(wire, wire == ModelWire.OpenAI ? new Uri(stub.Url, "v1") : stub.Url, "small-model", Key)),
             time ?? TimeProvider.System
         );
 }

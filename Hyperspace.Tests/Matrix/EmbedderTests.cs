@@ -44,7 +44,7 @@ public class EmbedderTests
     {
         await using var stub = await StubEmbedder.StartAsync(text =>
             text.Contains("poison", StringComparison.Ordinal) ? throw new InvalidDataException("The model chokes.")
-            : text.Length > ModelEmbedder.MaxText ? throw new InvalidDataException("The text is too long.")
+            : text.Length > ModelEmbedder.MaxTextLength ? throw new InvalidDataException("The text is too long.")
             : text.Contains("umbrella", StringComparison.Ordinal) || text.Contains("wet", StringComparison.Ordinal) ? [0, 2]
             : [3, 0]
         );
@@ -59,9 +59,9 @@ public class EmbedderTests
     public void Failed_texts_are_retried_individually_in_rotation_after_all_other_texts()
     {
         var turns = new EmbeddingQueue();
-        List<string> missing = [.. Enumerable.Range(0, ModelEmbedder.MaxTexts + 1).Select(i => $"{i}")];
-        Assert.Equal(missing.Take(ModelEmbedder.MaxTexts), turns.NextBatch(missing));
-        turns.RecordResult([], missing[..ModelEmbedder.MaxTexts]);
+        List<string> missing = [.. Enumerable.Range(0, ModelEmbedder.MaxBatchSize + 1).Select(i => $"{i}")];
+        Assert.Equal(missing.Take(ModelEmbedder.MaxBatchSize), turns.NextBatch(missing));
+        turns.RecordResult([], missing[..ModelEmbedder.MaxBatchSize]);
         Assert.Equal(TimeSpan.FromSeconds(1), turns.Backoff);
         Assert.Equal([missing[^1]], turns.NextBatch(missing));
         turns.RecordResult([missing[^1]], []);
@@ -101,11 +101,11 @@ public class EmbedderTests
     [Fact]
     public void Normalization_rejects_invalid_vectors()
     {
-        Assert.Null(TextEmbedder.Normalised([]));
-        Assert.Null(TextEmbedder.Normalised([0, 0]));
-        Assert.Null(TextEmbedder.Normalised([float.NaN, 1]));
-        Assert.Null(TextEmbedder.Normalised(new float[ModelEmbedder.MaxDimensions + 1]));
-        Assert.Equal([0.6f, 0.8f], TextEmbedder.Normalised([3, 4])!);
+        Assert.Null(TextEmbedder.Normalize([]));
+        Assert.Null(TextEmbedder.Normalize([0, 0]));
+        Assert.Null(TextEmbedder.Normalize([float.NaN, 1]));
+        Assert.Null(TextEmbedder.Normalize(new float[ModelEmbedder.MaxDimensions + 1]));
+        Assert.Equal([0.6f, 0.8f], TextEmbedder.Normalize([3, 4])!);
     }
 
     private static Capability Tool(string name, string description) => new($"{Provider}/{name}", "tool", name, description, [], Provider);

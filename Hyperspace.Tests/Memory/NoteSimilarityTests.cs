@@ -45,7 +45,7 @@ public class NoteSimilarityTests
         Assert.Equal(["今日は晴れ。", "明日は雨。"], NoteSimilarity.SplitIntoChunks("今日は晴れ。明日は雨。"));
         var parts = NoteSimilarity.SplitIntoChunks(string.Join(' ', Enumerable.Range(0, 1000).Select(i => $"Sentence {i} is one of many.")));
         Assert.Equal(8, parts.Count);
-        Assert.All(parts, part => Assert.Equal(ModelEmbedder.MaxText, part.Length));
+        Assert.All(parts, part => Assert.Equal(ModelEmbedder.MaxTextLength, part.Length));
         Assert.Empty(NoteSimilarity.SplitIntoChunks("..."));
     }
 

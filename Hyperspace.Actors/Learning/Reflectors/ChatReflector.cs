@@ -35,7 +35,7 @@ internal sealed class ChatReflector : IRunReflector, IDisposable
     }
 
     /// <inheritdoc/>
-    /// <exception cref="ModelAnswerException">The model's first response does not have the requested format.</exception>
+    /// <exception cref="ModelResponseException">The model's first response does not have the requested format.</exception>
     public async Task<Reflection> ReflectAsync(FinishedRun finished, CancellationToken cancellationToken)
     {
         await _concurrencyLimiter.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -74,7 +74,7 @@ internal sealed class ChatReflector : IRunReflector, IDisposable
             var reflection = ReflectionResponseParser.Parse(response, finished, out var reason);
             if (reflection is null)
             {
-                return last ?? throw new ModelAnswerException(reason);
+                return last ?? throw new ModelResponseException(reason);
             }
 
             if (last is not null && last.HasSameContent(reflection))

@@ -79,7 +79,7 @@ internal sealed class ReflectorActor : HandlerActor
         catch (Exception e)
         {
             // Catch everything: a model can fail in unforeseen ways, and no failure may prevent a run from crediting its bullets.
-            return new ReflectionFinished(null, ModelHttp.ReasonOf(e));
+            return new ReflectionFinished(null, ModelHttp.DescribeFailure(e));
         }
     }
 

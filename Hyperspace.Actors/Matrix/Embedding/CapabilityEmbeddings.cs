@@ -86,5 +86,5 @@ internal sealed class CapabilityEmbeddings
 
     /// <summary>Returns the text that is embedded for a capability.</summary>
     public static string GetEmbeddingText(Capability capability) =>
-        ModelEmbedder.Cut($"{CapabilityIndex.SplitIdentifiers(capability.Name)}: {capability.Description} {string.Join(' ', capability.Tags)}");
+        ModelEmbedder.Truncate($"{CapabilityIndex.SplitIdentifiers(capability.Name)}: {capability.Description} {string.Join(' ', capability.Tags)}");
 }

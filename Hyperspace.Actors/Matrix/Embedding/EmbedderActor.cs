@@ -52,8 +52,8 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
 
         _inFlightQueries++;
         _model
-            .VectorsAsync([ModelEmbedder.Cut(Guard.Redaction.Apply(command.Query))], QueryTimeout)
-            .PipeTo(Self, success: vectors => new QueryEnded(command, vectors[0], null), failure: e => new QueryEnded(command, null, ModelHttp.ReasonOf(e)));
+            .EmbedAsync([ModelEmbedder.Truncate(Guard.Redaction.Apply(command.Query))], QueryTimeout)
+            .PipeTo(Self, success: vectors => new QueryEnded(command, vectors[0], null), failure: e => new QueryEnded(command, null, ModelHttp.DescribeFailure(e)));
     }
 
     private void OnQueryEnded(QueryEnded ended)
@@ -88,11 +88,11 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
         _work ??= _begin("Embedding tool and agent descriptions");
         _work.Report(batch.Progress.Done, batch.Progress.Total);
         _model
-            .VectorsAsync([.. batch.Capabilities.Select(CapabilityEmbeddings.GetEmbeddingText)], BatchTimeout)
+            .EmbedAsync([.. batch.Capabilities.Select(CapabilityEmbeddings.GetEmbeddingText)], BatchTimeout)
             .PipeTo(
                 Self,
                 success: vectors => new BatchEnded(batch.Capabilities, vectors, null),
-                failure: e => new BatchEnded(batch.Capabilities, [], ModelHttp.ReasonOf(e))
+                failure: e => new BatchEnded(batch.Capabilities, [], ModelHttp.DescribeFailure(e))
             );
     }
 

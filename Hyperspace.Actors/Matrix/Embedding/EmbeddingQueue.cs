@@ -30,7 +30,7 @@ internal sealed class EmbeddingQueue
             if (!_failures.TryGetValue(id, out var failures))
             {
                 untried.Add(id);
-                if (untried.Count == ModelEmbedder.MaxTexts)
+                if (untried.Count == ModelEmbedder.MaxBatchSize)
                 {
                     break;
                 }

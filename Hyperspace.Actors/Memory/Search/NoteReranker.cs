@@ -32,14 +32,14 @@ internal sealed class NoteReranker(TextEmbedder model, TimeProvider time, Action
     private int _pendingCount;
 
     /// <summary>Whether private notes may be embedded. This requires a local model, because private notes must not leave this machine.</summary>
-    public bool CanEmbedPrivateNotes => model.IsOnThisMachine;
+    public bool CanEmbedPrivateNotes => model.IsLocal;
 
     /// <summary>Reranks notes by keyword score and semantic similarity.</summary>
     /// <param name="query">The query text.</param>
     /// <param name="notes">The notes with their keyword scores. A score of 0 means that the note contains no query word.</param>
     public async Task<IReadOnlyList<MemoryNote>> RerankAsync(string query, IReadOnlyList<MemoryNote> notes)
     {
-        var queryEmbedding = EmbedQueryAsync(ModelEmbedder.Cut(Redaction.Apply(query)));
+        var queryEmbedding = EmbedQueryAsync(ModelEmbedder.Truncate(Redaction.Apply(query)));
         var noteEmbeddings = notes.Select(GetEmbeddingsAsync).ToList();
         try
         {
@@ -61,11 +61,11 @@ internal sealed class NoteReranker(TextEmbedder model, TimeProvider time, Action
     {
         try
         {
-            return (await model.VectorsAsync([query], RerankTimeout).ConfigureAwait(false))[0];
+            return (await model.EmbedAsync([query], RerankTimeout).ConfigureAwait(false))[0];
         }
         catch (Exception e)
         {
-            onQueryFailed(ModelHttp.ReasonOf(e));
+            onQueryFailed(ModelHttp.DescribeFailure(e));
             return null;
         }
     }
@@ -101,7 +101,7 @@ internal sealed class NoteReranker(TextEmbedder model, TimeProvider time, Action
         await _concurrencyLimit.WaitAsync().ConfigureAwait(false);
         try
         {
-            return NoteSimilarity.SplitIntoChunks(note.Content) is { Count: > 0 } parts ? await model.VectorsAsync(parts, EmbedTimeout).ConfigureAwait(false) : [];
+            return NoteSimilarity.SplitIntoChunks(note.Content) is { Count: > 0 } parts ? await model.EmbedAsync(parts, EmbedTimeout).ConfigureAwait(false) : [];
         }
         catch (Exception)
         {

@@ -27,7 +27,7 @@ internal static partial class NoteSimilarity
     {
         var sentences = SentenceEnd().Split(text).Where(sentence => sentence.Any(char.IsLetterOrDigit)).ToList();
         var sentencesPerChunk = Math.Max(1, (sentences.Count + MaxChunks - 1) / MaxChunks);
-        return [.. sentences.Chunk(sentencesPerChunk).Select(chunk => ModelEmbedder.Cut(string.Join(' ', chunk)))];
+        return [.. sentences.Chunk(sentencesPerChunk).Select(chunk => ModelEmbedder.Truncate(string.Join(' ', chunk)))];
     }
 
     /// <summary>

@@ -7,33 +7,33 @@ namespace Hyperspace.Actors.Models.Embedding;
 internal static class ModelEmbedder
 {
     /// <summary>The maximum number of texts in one embedding request.</summary>
-    public const int MaxTexts = 32;
+    public const int MaxBatchSize = 32;
 
     /// <summary>The maximum length of an input string, in characters. Many models reject inputs longer than about 500 tokens.</summary>
-    public const int MaxText = 2000;
+    public const int MaxTextLength = 2000;
 
     /// <summary>The maximum number of dimensions of an embedding vector.</summary>
     public const int MaxDimensions = 8192;
 
     // Each vector component takes 12 to 24 bytes in JSON.
-    private const int MaxAnswerBytes = MaxTexts * MaxDimensions * 24;
+    private const int MaxResponseBytes = MaxBatchSize * MaxDimensions * 24;
 
-    /// <summary>Truncates a string to <see cref="MaxText"/> characters without splitting a surrogate pair.</summary>
-    public static string Cut(string text) => text.Length <= MaxText ? text : text[..(char.IsHighSurrogate(text[MaxText - 1]) ? MaxText - 1 : MaxText)];
+    /// <summary>Truncates a string to <see cref="MaxTextLength"/> characters without splitting a surrogate pair.</summary>
+    public static string Truncate(string text) => text.Length <= MaxTextLength ? text : text[..(char.IsHighSurrogate(text[MaxTextLength - 1]) ? MaxTextLength - 1 : MaxTextLength)];
 
-    /// <summary>Returns whether this machine can run a model. If not, <paramref name="missing"/> contains the reason and the remedy.</summary>
-    public static bool CanRun(IEmbeddingModel model, out string missing)
+    /// <summary>Returns whether this machine can run a model. If not, <paramref name="reason"/> contains the reason and the remedy.</summary>
+    public static bool CanRun(IEmbeddingModel model, out string reason)
     {
-        missing = "";
-        return model is not OnnxModel || OnnxLibrary.IsThere(out missing);
+        reason = "";
+        return model is not OnnxModel || OnnxLibrary.IsAvailable(out reason);
     }
 
     /// <summary>Creates an embedding generator for a model that passes <see cref="CanRun"/>. The generator does not retry failed requests.</summary>
-    public static IEmbeddingGenerator<string, Embedding<float>> Of(IEmbeddingModel model) =>
+    public static IEmbeddingGenerator<string, Embedding<float>> Create(IEmbeddingModel model) =>
         model switch
         {
             OnnxModel onnx => new OnnxEmbedder(onnx),
-            ModelEndpoint endpoint => ModelClients.Embedder(endpoint, MaxAnswerBytes),
+            ModelEndpoint endpoint => ModelClients.CreateEmbeddingGenerator(endpoint, MaxResponseBytes),
             _ => throw new ArgumentException($"Unsupported embedding model type: {model.GetType().Name}.", nameof(model)),
         };
 }

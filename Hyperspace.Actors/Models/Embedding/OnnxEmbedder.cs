@@ -10,15 +10,15 @@ namespace Hyperspace.Actors.Models.Embedding;
 internal sealed class OnnxEmbedder(OnnxModel model) : IEmbeddingGenerator<string, Embedding<float>>
 {
     // The maximum number of texts in one inference run.
-    private const int TextsPerRun = 8;
+    private const int InferenceBatchSize = 8;
 
     // These two are never disposed. They hold no OS resources, and an inference run may outlive this object.
-    private readonly SemaphoreSlim _turn = new(1);
-    private readonly CancellationTokenSource _closing = new();
+    private readonly SemaphoreSlim _inferenceLock = new(1);
+    private readonly CancellationTokenSource _disposing = new();
     private OnnxTextModel? _loaded;
 
     /// <summary>Returns the embedding of each text, in input order. The vectors are not normalized.</summary>
-    /// <exception cref="ModelAnswerException">The model cannot be loaded or does not produce text embeddings.</exception>
+    /// <exception cref="ModelResponseException">The model cannot be loaded or does not produce text embeddings.</exception>
     /// <exception cref="OperationCanceledException">The operation timed out or the embedder was disposed.</exception>
     public async Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(
         IEnumerable<string> values,
@@ -26,19 +26,19 @@ internal sealed class OnnxEmbedder(OnnxModel model) : IEmbeddingGenerator<string
         CancellationToken cancellationToken = default
     )
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _disposing.Token);
         var token = stop.Token;
-        var made = new GeneratedEmbeddings<Embedding<float>>();
-        foreach (var texts in values.Chunk(TextsPerRun))
+        var embeddings = new GeneratedEmbeddings<Embedding<float>>();
+        foreach (var texts in values.Chunk(InferenceBatchSize))
         {
-            await _turn.WaitAsync(token).ConfigureAwait(false);
+            await _inferenceLock.WaitAsync(token).ConfigureAwait(false);
 
             // Loading cannot be interrupted. After a timeout it continues, and the next call uses the loaded model.
-            var vectors = await Task.Run(() => InTurn(texts, token), CancellationToken.None).WaitAsync(token).ConfigureAwait(false);
-            made.AddRange(vectors.Select(v => new Embedding<float>(v)));
+            var vectors = await Task.Run(() => EmbedAndReleaseLock(texts, token), CancellationToken.None).WaitAsync(token).ConfigureAwait(false);
+            embeddings.AddRange(vectors.Select(v => new Embedding<float>(v)));
         }
 
-        return made;
+        return embeddings;
     }
 
     /// <inheritdoc/>
@@ -47,11 +47,11 @@ internal sealed class OnnxEmbedder(OnnxModel model) : IEmbeddingGenerator<string
     /// <summary>Cancels any running inference and unloads the model once that inference has stopped.</summary>
     public void Dispose()
     {
-        _closing.Cancel();
-        _ = FreeAsync();
+        _disposing.Cancel();
+        _ = UnloadAsync();
     }
 
-    private IReadOnlyList<float[]> InTurn(string[] texts, CancellationToken cancellationToken)
+    private IReadOnlyList<float[]> EmbedAndReleaseLock(string[] texts, CancellationToken cancellationToken)
     {
         try
         {
@@ -59,15 +59,15 @@ internal sealed class OnnxEmbedder(OnnxModel model) : IEmbeddingGenerator<string
         }
         finally
         {
-            _turn.Release();
+            _inferenceLock.Release();
         }
     }
 
-    private async Task FreeAsync()
+    private async Task UnloadAsync()
     {
-        await _turn.WaitAsync(CancellationToken.None).ConfigureAwait(false);
+        await _inferenceLock.WaitAsync(CancellationToken.None).ConfigureAwait(false);
         _loaded?.Dispose();
         _loaded = null;
-        _turn.Release();
+        _inferenceLock.Release();
     }
 }

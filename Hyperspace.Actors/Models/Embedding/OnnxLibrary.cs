@@ -5,31 +5,31 @@ namespace Hyperspace.Actors.Models.Embedding;
 
 /// <summary>
 /// Locates and loads the native ONNX Runtime library. The library is large and platform-specific, so Hyperspace does not ship it. The user installs it on the
-/// system's library search path or sets its path in <see cref="Variable"/>.
+/// system's library search path or sets its path in <see cref="PathVariable"/>.
 /// </summary>
 internal static class OnnxLibrary
 {
     /// <summary>The name of the environment variable that holds the library's path.</summary>
-    public const string Variable = "HYPERSPACE_ONNXRUNTIME";
+    public const string PathVariable = "HYPERSPACE_ONNXRUNTIME";
 
     private const string Name = "onnxruntime";
 
     private static readonly Lazy<(nint Handle, string Missing)> Loaded = new(Load);
 
     /// <summary>
-    /// Returns whether the library is available. If not, <paramref name="missing"/> contains the reason and the remedy. The lookup runs once per process.
+    /// Returns whether the library is available. If not, <paramref name="reason"/> contains the reason and the remedy. The lookup runs once per process.
     /// </summary>
-    public static bool IsThere(out string missing)
+    public static bool IsAvailable(out string reason)
     {
-        missing = Loaded.Value.Missing;
-        return missing.Length == 0;
+        reason = Loaded.Value.Missing;
+        return reason.Length == 0;
     }
 
     /// <summary>
-    /// Loads the library from a path, or from the system's search path if the path is null. On failure, returns 0 and sets <paramref name="missing"/> to the
+    /// Loads the library from a path, or from the system's search path if the path is null. On failure, returns 0 and sets <paramref name="reason"/> to the
     /// reason and the remedy.
     /// </summary>
-    internal static nint Find(string? path, out string missing)
+    internal static nint LoadNativeLibrary(string? path, out string reason)
     {
         var found = path is null
             ? NativeLibrary.TryLoad(Name, typeof(InferenceSession).Assembly, null, out var handle)
@@ -40,22 +40,22 @@ internal static class OnnxLibrary
             (found, handle) = (false, 0);
         }
 
-        missing =
+        reason =
             found ? ""
             : path is null
-                ? $"The ONNX Runtime library was not found. Install it on the system's library search path, or set {Variable} to the path of "
+                ? $"The ONNX Runtime library was not found. Install it on the system's library search path, or set {PathVariable} to the path of "
                     + $"libonnxruntime.so, libonnxruntime.dylib or onnxruntime.dll. Then restart the peer."
-            : $"The file in {Variable} could not be loaded as the ONNX Runtime library. Set the variable to the path of libonnxruntime.so, "
+            : $"The file in {PathVariable} could not be loaded as the ONNX Runtime library. Set the variable to the path of libonnxruntime.so, "
                 + $"libonnxruntime.dylib or onnxruntime.dll for this platform. Then restart the peer.";
         return handle;
     }
 
     private static (nint Handle, string Missing) Load()
     {
-        var handle = Find(Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } path ? path : null, out var missing);
+        var handle = LoadNativeLibrary(Environment.GetEnvironmentVariable(PathVariable) is { Length: > 0 } path ? path : null, out var reason);
         if (handle == 0)
         {
-            return (0, missing);
+            return (0, reason);
         }
 
         OrtEnv.DisableDllImportResolver = true;
@@ -72,7 +72,7 @@ internal static class OnnxLibrary
             return (
                 handle,
                 $"The ONNX Runtime library is too old. Install version {typeof(InferenceSession).Assembly.GetName().Version?.ToString(2)} or later, "
-                    + $"set {Variable} to its path, and restart the peer."
+                    + $"set {PathVariable} to its path, and restart the peer."
             );
         }
     }

@@ -12,9 +12,9 @@ internal sealed class OnnxTextModel : IDisposable
     /// <summary>The maximum number of tokens per text, including the two special tokens. Longer texts are truncated.</summary>
     public const int MaxTokens = 256;
 
-    private const string Ids = "input_ids";
-    private const string Mask = "attention_mask";
-    private const string Types = "token_type_ids";
+    private const string InputIds = "input_ids";
+    private const string AttentionMask = "attention_mask";
+    private const string TokenTypeIds = "token_type_ids";
 
     private readonly OnnxModel _model;
     private readonly BertTokenizer _tokenizer;
@@ -23,14 +23,14 @@ internal sealed class OnnxTextModel : IDisposable
     private OnnxTextModel(OnnxModel model, BertTokenizer tokenizer, InferenceSession session) => (_model, _tokenizer, _session) = (model, tokenizer, session);
 
     /// <summary>Loads a model from its folder.</summary>
-    /// <exception cref="ModelAnswerException">
+    /// <exception cref="ModelResponseException">
     /// The model cannot be read, the model requires inputs other than WordPiece tokens, or <see cref="OnnxLibrary"/> is not available.
     /// </exception>
     public static OnnxTextModel Load(OnnxModel model)
     {
-        if (!OnnxLibrary.IsThere(out var missing))
+        if (!OnnxLibrary.IsAvailable(out var reason))
         {
-            throw new ModelAnswerException(missing);
+            throw new ModelResponseException(reason);
         }
 
         try
@@ -48,24 +48,24 @@ internal sealed class OnnxTextModel : IDisposable
                 LogSeverityLevel = OrtLoggingLevel.ORT_LOGGING_LEVEL_ERROR,
             };
             var loaded = new OnnxTextModel(model, tokenizer, new InferenceSession(model.GetFilePath(OnnxModel.ModelFile), options));
-            if (loaded.AsksForOtherThan() is { } other)
+            if (loaded.FindUnsupportedInput() is { } unsupportedInput)
             {
                 loaded.Dispose();
-                throw loaded.Unusable($"it requires the input {other}, but only {Ids}, {Mask} and {Types} of type int64 are supported");
+                throw loaded.CreateUnusableModelException($"it requires the input {unsupportedInput}, but only {InputIds}, {AttentionMask} and {TokenTypeIds} of type int64 are supported");
             }
 
             return loaded;
         }
         catch (Exception e) when (e is OnnxRuntimeException or IOException or UnauthorizedAccessException or ArgumentException or InvalidOperationException)
         {
-            throw new ModelAnswerException($"failed to load the model in {model.Folder}: {OneLine(e.Message)}");
+            throw new ModelResponseException($"failed to load the model in {model.Folder}: {OneLine(e.Message)}");
         }
     }
 
     /// <summary>
     /// Returns one vector per text: the model's own sentence embedding, or the mean of the token vectors if the model outputs one vector per token.
     /// </summary>
-    /// <exception cref="ModelAnswerException">Inference failed or the model's output has an unsupported type or shape.</exception>
+    /// <exception cref="ModelResponseException">Inference failed or the model's output has an unsupported type or shape.</exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public IReadOnlyList<float[]> Embed(IReadOnlyList<string> texts, CancellationToken cancellationToken)
     {
@@ -74,17 +74,17 @@ internal sealed class OnnxTextModel : IDisposable
         var (rows, columns) = (tokens.Count, tokens.Max(t => t.Count));
         var inputs = new Dictionary<string, long[]>
         {
-            [Ids] = new long[rows * columns],
-            [Mask] = new long[rows * columns],
-            [Types] = new long[rows * columns],
+            [InputIds] = new long[rows * columns],
+            [AttentionMask] = new long[rows * columns],
+            [TokenTypeIds] = new long[rows * columns],
         };
-        Array.Fill(inputs[Ids], _tokenizer.PaddingTokenId);
+        Array.Fill(inputs[InputIds], _tokenizer.PaddingTokenId);
         for (var row = 0; row < rows; row++)
         {
             for (var column = 0; column < tokens[row].Count; column++)
             {
-                inputs[Ids][(row * columns) + column] = tokens[row][column];
-                inputs[Mask][(row * columns) + column] = 1;
+                inputs[InputIds][(row * columns) + column] = tokens[row][column];
+                inputs[AttentionMask][(row * columns) + column] = 1;
             }
         }
 
@@ -94,12 +94,12 @@ internal sealed class OnnxTextModel : IDisposable
             using var run = new RunOptions();
             using var interrupt = cancellationToken.Register(() => run.Terminate = true);
             using var outputs = _session.Run(run, _session.InputNames, values, [_session.OutputNames[0]]);
-            return Vectors(outputs[0], [.. tokens.Select(t => t.Count)], columns);
+            return ReadVectors(outputs[0], [.. tokens.Select(t => t.Count)], columns);
         }
         catch (OnnxRuntimeException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw Unusable(OneLine(e.Message));
+            throw CreateUnusableModelException(OneLine(e.Message));
         }
         finally
         {
@@ -111,26 +111,26 @@ internal sealed class OnnxTextModel : IDisposable
     public void Dispose() => _session.Dispose();
 
     // The output shape is texts × tokens × dimensions, or texts × dimensions.
-    private List<float[]> Vectors(OrtValue output, int[] lengths, int columns)
+    private List<float[]> ReadVectors(OrtValue output, int[] lengths, int columns)
     {
         var type = output.GetTensorTypeAndShape();
-        var places = type.Shape.Length > 0 ? type.Shape[^1] : 0;
+        var dimensions = type.Shape.Length > 0 ? type.Shape[^1] : 0;
         var perToken = type.Shape.Length == 3 && type.Shape[1] == columns;
         if (
             type.ElementDataType != TensorElementType.Float
-            || places is < 1 or > ModelEmbedder.MaxDimensions
+            || dimensions is < 1 or > ModelEmbedder.MaxDimensions
             || type.Shape[0] != lengths.Length
             || !(perToken || type.Shape.Length == 2)
         )
         {
-            throw Unusable(
+            throw CreateUnusableModelException(
                 $"its first output is {type.ElementDataType} with shape {string.Join('×', type.Shape)}, but one float vector per text or per token "
                     + $"is required"
             );
         }
 
         var data = output.GetTensorDataAsSpan<float>();
-        var width = (int)places;
+        var width = (int)dimensions;
         var vectors = new List<float[]>();
         for (var row = 0; row < lengths.Length; row++)
         {
@@ -153,13 +153,13 @@ internal sealed class OnnxTextModel : IDisposable
         return vectors;
     }
 
-    private string? AsksForOtherThan() =>
+    private string? FindUnsupportedInput() =>
         _session
-            .InputMetadata.Where(input => input.Key is not (Ids or Mask or Types) || input.Value.ElementDataType != TensorElementType.Int64)
+            .InputMetadata.Where(input => input.Key is not (InputIds or AttentionMask or TokenTypeIds) || input.Value.ElementDataType != TensorElementType.Int64)
             .Select(input => $"{input.Key} ({input.Value.ElementDataType})")
             .FirstOrDefault();
 
-    private ModelAnswerException Unusable(string reason) => new($"the model in {_model.Folder} cannot produce text embeddings: {reason}");
+    private ModelResponseException CreateUnusableModelException(string reason) => new($"the model in {_model.Folder} cannot produce text embeddings: {reason}");
 
     private static string OneLine(string text) => text.ReplaceLineEndings(" ");
 }

@@ -14,21 +14,21 @@ internal sealed class TextEmbedder : IDisposable
     public TextEmbedder(IEmbeddingModel model)
     {
         _model = model;
-        _generator = ModelEmbedder.CanRun(model, out var missing) ? ModelEmbedder.Of(model) : null;
-        Missing = missing;
+        _generator = ModelEmbedder.CanRun(model, out var reason) ? ModelEmbedder.Create(model) : null;
+        UnavailableReason = reason;
     }
 
     /// <summary>The reason why this machine cannot run the model, with the remedy, or an empty string if the model can run.</summary>
-    public string Missing { get; }
+    public string UnavailableReason { get; }
 
     /// <summary>The name under which the model's vectors are stored. Vectors stored under another name are ignored.</summary>
-    public string NameOfVectors => _model.GetVectorSpaceName();
+    public string VectorSpaceName => _model.GetVectorSpaceName();
 
     /// <summary>Whether the model runs on this machine, so that texts never leave the machine.</summary>
-    public bool IsOnThisMachine => _model is OnnxModel or ModelEndpoint { Url.IsLoopback: true };
+    public bool IsLocal => _model is OnnxModel or ModelEndpoint { Url.IsLoopback: true };
 
     /// <summary>Scales a vector to unit length. Returns null if the vector is empty, zero, not finite, or has too many dimensions.</summary>
-    public static float[]? Normalised(ReadOnlySpan<float> vector)
+    public static float[]? Normalize(ReadOnlySpan<float> vector)
     {
         var norm = vector.Length is 0 or > ModelEmbedder.MaxDimensions ? 0 : TensorPrimitives.Norm(vector);
         if (!float.IsFinite(norm) || norm <= 0)
@@ -42,15 +42,15 @@ internal sealed class TextEmbedder : IDisposable
     }
 
     /// <summary>Returns the unit-length embedding of each text, in input order. An entry is null if the model returned no valid vector for that text.</summary>
-    /// <param name="texts">At most <see cref="ModelEmbedder.MaxTexts"/> texts, each truncated with <see cref="ModelEmbedder.Cut"/>.</param>
+    /// <param name="texts">At most <see cref="ModelEmbedder.MaxBatchSize"/> texts, each truncated with <see cref="ModelEmbedder.Truncate"/>.</param>
     /// <param name="timeout">The maximum time to wait for the model.</param>
-    /// <exception cref="Exception">The model request failed. <see cref="ModelHttp.ReasonOf"/> returns the reason.</exception>
-    public async Task<IReadOnlyList<float[]?>> VectorsAsync(IReadOnlyList<string> texts, TimeSpan timeout)
+    /// <exception cref="Exception">The model request failed. <see cref="ModelHttp.DescribeFailure"/> returns the reason.</exception>
+    public async Task<IReadOnlyList<float[]?>> EmbedAsync(IReadOnlyList<string> texts, TimeSpan timeout)
     {
-        var generator = _generator ?? throw new ModelAnswerException(Missing);
-        using var ending = new CancellationTokenSource(timeout);
-        var made = await generator.GenerateAsync(texts, cancellationToken: ending.Token).ConfigureAwait(false);
-        return made.Count == texts.Count ? [.. made.Select(m => Normalised(m.Vector.Span))] : [.. texts.Select(_ => (float[]?)null)];
+        var generator = _generator ?? throw new ModelResponseException(UnavailableReason);
+        using var timeoutSource = new CancellationTokenSource(timeout);
+        var embeddings = await generator.GenerateAsync(texts, cancellationToken: timeoutSource.Token).ConfigureAwait(false);
+        return embeddings.Count == texts.Count ? [.. embeddings.Select(m => Normalize(m.Vector.Span))] : [.. texts.Select(_ => (float[]?)null)];
     }
 
     /// <inheritdoc/>

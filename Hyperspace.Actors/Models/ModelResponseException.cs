@@ -2,4 +2,4 @@ namespace Hyperspace.Actors.Models;
 
 /// <summary>The exception thrown when a model's response is unusable.</summary>
 /// <param name="reason">The reason for the failure, without any content of the response.</param>
-internal sealed class ModelAnswerException(string reason) : Exception(reason);
+internal sealed class ModelResponseException(string reason) : Exception(reason);
