@@ -53,6 +53,6 @@ public static class PeerFormats
     /// <summary>Creates the local mirrors of all stores whose rows are in the peer's database, for a peer that uses a database.</summary>
     /// <param name="dataDirectory">The directory that contains the mirror files.</param>
     /// <param name="log">Receives messages about the progress of long operations, synchronization failures, and mirror files that were moved aside.</param>
-    public static Replicas CreateStoreMirrors(string dataDirectory, Action<string> log) =>
+    public static StoreMirrorSet CreateStoreMirrors(string dataDirectory, Action<string> log) =>
         new([NoteStore.Shared, ExperienceFile.Shared, MatrixStore.Shared, ShownPrices.Shared, LedgerFile.Shared], dataDirectory, log);
 }

@@ -26,8 +26,8 @@ internal abstract class JournaledActor : PersistentActor
     {
         PersistenceId = persistenceId;
         JournalPluginId = journal;
-        SnapshotPluginId = Journals.SnapshotsOf(journal);
-        Recovery = UnwrittenJournals.Of(Context.System).Contains(persistenceId) ? Recovery.None : Recovery.Default;
+        SnapshotPluginId = Journals.GetSnapshotPluginId(journal);
+        Recovery = NewPersistenceIds.For(Context.System).Contains(persistenceId) ? Recovery.None : Recovery.Default;
         Command<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(HealthProblem)));
         Command<SaveSnapshotSuccess>(OnSnapshotSaved);
         Command<SaveSnapshotFailure>(failed =>

@@ -48,7 +48,7 @@ public static class LearningExtensions
                         options.Learning.Experience,
                         resolver.GetService<ILoggerFactory>().CreateLogger("learning"),
                         trust is null ? null : author => trust.WeightOf(author) > 0,
-                        ExperienceFile.Shared.WriterFor(options, Logging.GetLogger(system, typeof(ExperienceStore)))
+                        ExperienceFile.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(ExperienceStore)))
                     );
                     system.CloseAfterTermination(() => store.DisposeAsync().AsTask().GetAwaiter().GetResult());
                     var rpc = resolver.GetService<IRpc>();

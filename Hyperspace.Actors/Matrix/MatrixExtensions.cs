@@ -42,7 +42,7 @@ public static class MatrixExtensions
                     resolver.GetService<TextEmbedder>()
                 )
                 {
-                    RowWriterFactory = MatrixStore.Shared.WriterFor(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
+                    RowWriterFactory = MatrixStore.Shared.GetWriterFactory(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
                 };
                 var matrix = system.ActorOf(
                     Supervision.RestartAfterStop(ActorProps.Create(() => new MatrixActor(services, registry)), "capabilities", MatrixActor.WriteFailedRefusal),

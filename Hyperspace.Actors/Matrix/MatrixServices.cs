@@ -30,5 +30,5 @@ internal sealed record MatrixServices(
 )
 {
     /// <summary>Creates the writer that mirrors <see cref="MatrixStore.Shared"/> to the peer's database, or null if only the local file is used.</summary>
-    public Func<RowWriter>? RowWriterFactory { get; init; }
+    public Func<StoreOutboxWriter>? RowWriterFactory { get; init; }
 }

@@ -47,7 +47,7 @@ internal sealed partial class MatrixStore : IDisposable
     private readonly SqliteConnection _connection;
     private readonly Dictionary<string, SqliteCommand> _prepared = new(StringComparer.Ordinal);
     private SqliteTransaction? _transaction;
-    private RowWriter? _rowWriter;
+    private StoreOutboxWriter? _rowWriter;
 
     private MatrixStore(SqliteConnection connection) => _connection = connection;
 
@@ -55,7 +55,7 @@ internal sealed partial class MatrixStore : IDisposable
     public static SharedStore Shared { get; } =
         new(FileName, OpenMirror, ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs"])
         {
-            KeepIndexes = CapabilityIndex.RegisterFullTextTriggers,
+            MaintainIndexes = CapabilityIndex.RegisterFullTextTriggers,
         };
 
     /// <summary>Whether there are uncommitted changes.</summary>
@@ -80,7 +80,7 @@ internal sealed partial class MatrixStore : IDisposable
         {
             return Connect(path);
         }
-        catch (SqliteException e) when (SqliteFile.IsDamage(e))
+        catch (SqliteException e) when (SqliteFile.IsCorruption(e))
         {
             resetReason = $"the file is corrupt ({e.Message})";
         }
@@ -96,14 +96,14 @@ internal sealed partial class MatrixStore : IDisposable
     /// <summary>Loads the rows from the peer's database and mirrors all later changes to it. Call this method before any other.</summary>
     /// <param name="createRowWriter">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
-    public void AttachDatabase(Func<RowWriter>? createRowWriter)
+    public void AttachDatabase(Func<StoreOutboxWriter>? createRowWriter)
     {
         _rowWriter = createRowWriter?.Invoke();
-        _rowWriter?.Capture(_connection);
+        _rowWriter?.CaptureChanges(_connection);
     }
 
-    /// <inheritdoc cref="RowWriter.SaveAsync"/>
-    public Task SaveAsync() => _rowWriter?.SaveAsync() ?? Task.CompletedTask;
+    /// <inheritdoc cref="StoreOutboxWriter.FlushAsync"/>
+    public Task SaveAsync() => _rowWriter?.FlushAsync() ?? Task.CompletedTask;
 
     /// <summary>Commits all changes made since the last commit.</summary>
     /// <exception cref="SqliteException">The commit failed, for example because the disk is full. No changes were written.</exception>

@@ -37,7 +37,7 @@ public static class MemoryExtensions
             {
                 var (options, identity) = (resolver.GetService<PeerOptions>(), resolver.GetService<PeerIdentity>());
                 var (rpc, network) = (resolver.GetService<IRpc>(), resolver.GetService<ISwitch>());
-                var store = new NoteStore(options.DataDirectory, NoteStore.Shared.WriterFor(options, Logging.GetLogger(system, typeof(NoteStore))));
+                var store = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(NoteStore))));
                 var (stemmer, secret) = (new Stemmer(), NoteEncryption.LoadOrCreate(options.DataDirectory));
                 var services = new MemoryServices(
                     identity,

@@ -15,13 +15,13 @@ public static class JournalAccess
     /// <summary>
     /// Returns the reason why a journal cannot be written right now, or null if it is writable. Waits up to one second if another program holds a lock.
     /// </summary>
-    public static string? WhyNotWritable(PeerOptions options, string journal) =>
-        options.Database is { } database ? PostgresJournals.WhyNotWritable(database) : SqliteJournals.WhyNotWritable(FileOf(options, journal));
+    public static string? GetWriteError(PeerOptions options, string journal) =>
+        options.Database is { } database ? PostgresJournals.WhyNotWritable(database) : SqliteJournals.GetWriteError(GetFilePath(options, journal));
 
     /// <summary>Opens a peer's journal for reading concurrently with its writer.</summary>
-    internal static IJournalReader Read(PeerOptions options, string journal) =>
-        options.Database is { } database ? PostgresJournals.Read(database, journal) : new JournalReader(FileOf(options, journal));
+    internal static IJournalReader OpenReader(PeerOptions options, string journal) =>
+        options.Database is { } database ? PostgresJournals.Read(database, journal) : new JournalReader(GetFilePath(options, journal));
 
-    private static string FileOf(PeerOptions options, string journal) =>
+    private static string GetFilePath(PeerOptions options, string journal) =>
         Path.Combine(options.DataDirectory, journal == Journals.Payments ? SqliteJournals.PaymentsFile : SqliteJournals.DefaultFile);
 }

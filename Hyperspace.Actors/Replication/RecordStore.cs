@@ -54,7 +54,7 @@ internal sealed class RecordStore : IDisposable
         {
             return new RecordStore(SqliteFile.Open(path, Schema));
         }
-        catch (SqliteException e) when (SqliteFile.IsDamage(e))
+        catch (SqliteException e) when (SqliteFile.IsCorruption(e))
         {
             SqliteFile.Delete(path);
             return new RecordStore(SqliteFile.Open(path, Schema));

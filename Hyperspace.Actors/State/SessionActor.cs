@@ -35,7 +35,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private readonly List<(IActorRef ReplyTo, SessionCommands.LookUpIdempotencyKey Recall)> _waiting = [];
 
     // A snapshot contains the whole trace, so the next snapshot waits for as many events as the trace has steps.
-    private readonly SnapshotPace _pace;
+    private readonly SnapshotPolicy _pace;
 
     // Reservations of free operations, by id. Each is persisted together with its completion event, so a free call needs one commit instead of two.
     private readonly Dictionary<string, SessionEvents.AmountReserved> _unwritten = new(StringComparer.Ordinal);
@@ -47,13 +47,13 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         _options = options;
         _time = time;
         _registry = registry;
-        _pace = new SnapshotPace(options.SnapshotEvery);
+        _pace = new SnapshotPolicy(options.SnapshotEvery);
 
         Recover<SnapshotOffer>(offer => _state = (SessionState)offer.Snapshot);
         Recover<ISessionEvent>(happened =>
         {
             _state = SessionState.Apply(_state, happened);
-            _pace.Wrote(1);
+            _pace.RecordEvent(1);
         });
         Recover<RecoveryCompleted>(_ => ResolveOpenReservations());
 
@@ -153,7 +153,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     private void OnWritten(ISessionEvent written)
     {
-        _pace.Wrote(1);
+        _pace.RecordEvent(1);
         if (written is SessionEvents.AmountReserved reserved && _unwritten.Remove(reserved.ReservationId))
             return;
         _state = SessionState.Apply(_state, written);

@@ -13,7 +13,7 @@ public static class SessionList
     /// <param name="limit">The maximum number of sessions to return.</param>
     public static IReadOnlyList<SessionId> Newest(PeerOptions options, int limit)
     {
-        using var journal = JournalAccess.Read(options, Journals.Default);
-        return [.. journal.Newest(SessionActor.Prefix, limit).Select(id => new SessionId(id[SessionActor.Prefix.Length..]))];
+        using var journal = JournalAccess.OpenReader(options, Journals.Default);
+        return [.. journal.GetNewestPersistenceIds(SessionActor.Prefix, limit).Select(id => new SessionId(id[SessionActor.Prefix.Length..]))];
     }
 }

@@ -43,7 +43,7 @@ public static class StateExtensions
     public static SessionId NewSessionId(this ActorSystem system)
     {
         var id = new SessionId($"ses_{Guid.CreateVersion7():N}");
-        UnwrittenJournals.Of(system).Add(SessionActor.JournalOf(id.Value));
+        NewPersistenceIds.For(system).Add(SessionActor.JournalOf(id.Value));
         return id;
     }
 

@@ -70,7 +70,7 @@ public static class TasksExtensions
     public static TaskId NewTaskId(this ActorSystem system)
     {
         var id = new TaskId($"task_{Guid.CreateVersion7():N}");
-        var unwritten = UnwrittenJournals.Of(system);
+        var unwritten = NewPersistenceIds.For(system);
         unwritten.Add(TaskActor.JournalOf(id.Value));
         unwritten.Add(SessionActor.JournalOf(TaskServices.SessionOf(id).Value));
         return id;

@@ -142,9 +142,9 @@ public static class ToolsExtensions
         var cluster = PeerCluster.For(system);
         var gossip = registry.Get<ActorKeys.Gossip>();
         var pricesLog = Logging.GetLogger(system, typeof(ShownPrices));
-        var prices = ShownPrices.Open(peer.Options.DataDirectory, pricesLog, share: ShownPrices.Shared.WriterFor(peer.Options, pricesLog));
+        var prices = ShownPrices.Open(peer.Options.DataDirectory, pricesLog, share: ShownPrices.Shared.GetWriterFactory(peer.Options, pricesLog));
         system.CloseAfterTermination(prices.Dispose);
-        var outcomes = new OutcomeCache(PaidOutcomes.Of(system));
+        var outcomes = new OutcomeCache(PaidOutcomes.For(system));
         var news = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
         var services = new InvocationServices(peer, catalog, store, fetcher, prices, outcomes, news, registry, cluster);
 

@@ -48,7 +48,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
             replicas.Detach();
         }
 
-        database = database with { Formats = PeerFormats.All, ImportStores = replicas.MoveInto };
+        database = database with { Formats = PeerFormats.All, ImportStores = replicas.MigrateToDatabase };
 
         // Local files with their own history must not be overwritten until the database's history is confirmed to be the right one.
         var lease = await AcquireLeaseAsync(database, options.DataDirectory, hadDatabase ? replicas : null, onFollower, cancellationToken);
@@ -56,7 +56,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
         {
             database = database with { Term = lease.Term, SignedUntilMs = lease.SignedUntilMs };
             await new FileCopies(database, options.DataDirectory).RestoreAsync(cancellationToken);
-            await Task.Run(() => replicas.TakeOver(database, cancellationToken), cancellationToken);
+            await Task.Run(() => replicas.PrepareForLeadership(database, cancellationToken), cancellationToken);
             return new PeerDatabase(lease, database, options.DataDirectory);
         }
         catch
@@ -79,7 +79,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
     private static async Task<LeaderElectionLease> AcquireLeaseAsync(
         DatabaseOptions database,
         string dataDirectory,
-        Replicas? replicas,
+        StoreMirrorSet? replicas,
         Action<ProcessInfo?>? onFollower,
         CancellationToken cancellationToken
     )

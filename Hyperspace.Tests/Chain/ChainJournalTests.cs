@@ -31,7 +31,7 @@ public class ChainJournalTests
     public void Each_event_serializes_to_fixed_bytes_and_round_trips(string manifest, string hex)
     {
         var record = Records[manifest];
-        Assert.Equal(manifest, ChainJournal.Format.ManifestOf(record));
+        Assert.Equal(manifest, ChainJournal.Format.GetManifest(record));
         Assert.Equal(hex, Convert.ToHexStringLower(ChainJournal.Format.ToBytes(record)));
         Assert.Equal(hex, Convert.ToHexStringLower(ChainJournal.Format.ToBytes(ChainJournal.Format.FromBytes(manifest, Convert.FromHexString(hex)))));
     }

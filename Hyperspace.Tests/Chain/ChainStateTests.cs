@@ -310,7 +310,7 @@ public class ChainStateTests
         private void Persist(IChainEvent happened)
         {
             // Round-trip through the serialized form, so that data that the journal cannot store is lost.
-            var written = (IChainEvent)ChainJournal.Format.FromBytes(ChainJournal.Format.ManifestOf(happened), ChainJournal.Format.ToBytes(happened));
+            var written = (IChainEvent)ChainJournal.Format.FromBytes(ChainJournal.Format.GetManifest(happened), ChainJournal.Format.ToBytes(happened));
             Journal.Add(written);
             _state = _state.Apply(written);
             if (written is ChainEvents.Signed signed)

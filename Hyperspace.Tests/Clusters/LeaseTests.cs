@@ -45,9 +45,9 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
         var url = await server.CreateAsync();
         MakeTwo();
         WriteHistory(First);
-        await using var blocker = new NpgsqlConnection(PostgresConnection.Text(PostgresServer.Parse(url), isPooled: false));
+        await using var blocker = new NpgsqlConnection(PostgresConnection.BuildConnectionString(PostgresServer.Parse(url), isPooled: false));
         await blocker.OpenAsync();
-        await PostgresSchema.MakeAsync(blocker, TimeProvider.System, default);
+        await PostgresSchema.MigrateAsync(blocker, TimeProvider.System, default);
         var transaction = await blocker.BeginTransactionAsync();
         await using (var block = blocker.Command("LOCK TABLE hyperspace.journal IN SHARE MODE"))
         {
@@ -70,7 +70,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
         var url = await server.CreateAsync();
         MakeTwo();
         await (await TakeAsync(url, First)).DisposeAsync();
-        await using var backup = new NpgsqlConnection(PostgresConnection.Text(PostgresServer.Parse(url), isPooled: false));
+        await using var backup = new NpgsqlConnection(PostgresConnection.BuildConnectionString(PostgresServer.Parse(url), isPooled: false));
         await backup.OpenAsync();
         await using (var older = backup.Command("ALTER TABLE hyperspace.processes DROP COLUMN calls, DROP COLUMN address"))
         {
@@ -120,7 +120,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
         var url = await server.CreateAsync();
         MakeTwo();
         await (await TakeAsync(url, First)).DisposeAsync();
-        await using var hanging = new NpgsqlConnection(PostgresConnection.Text(PostgresServer.Parse(url), isPooled: false));
+        await using var hanging = new NpgsqlConnection(PostgresConnection.BuildConnectionString(PostgresServer.Parse(url), isPooled: false));
         await hanging.OpenAsync();
         await using var transaction = await hanging.BeginTransactionAsync();
         await using var hold = hanging.Command("SELECT hyperspace.hold_term(1, false)");

@@ -190,12 +190,12 @@ public class MemberTests(PostgresServer server)
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         await using var stalled = await PostgresConnection.OpenAsync(
-            PostgresConnection.Text(PostgresServer.Parse(cluster.Database), isPooled: false, name: PostgresConnection.Member)
+            PostgresConnection.BuildConnectionString(PostgresServer.Parse(cluster.Database), isPooled: false, applicationName: PostgresConnection.MemberApplicationName)
         );
         await using var write = stalled.Command("BEGIN; SELECT hyperspace.hold_term(1, false)");
         await write.ExecuteNonQueryAsync();
         await Eventually.TrueAsync(async () =>
-            await PostgresServer.QueryAsync<bool>(cluster.Database, $"SELECT pg_try_advisory_xact_lock({PostgresSchema.TermLock})")
+            await PostgresServer.QueryAsync<bool>(cluster.Database, $"SELECT pg_try_advisory_xact_lock({PostgresSchema.FencingLockId})")
         );
     }
 

@@ -38,7 +38,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         }
 
         Assert.Equal([ids[2], ids[1]], SessionList.Newest(peer.Engine.Options, 2));
-        Assert.Null(JournalAccess.WhyNotWritable(peer.Engine.Options, Journals.Payments));
+        Assert.Null(JournalAccess.GetWriteError(peer.Engine.Options, Journals.Payments));
     }
 
     [ThoroughFact]
@@ -46,7 +46,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
     {
         await using var peer = await PeerAsync();
         var database = peer.Engine.Options.Database!;
-        await using var slow = await PostgresConnection.OpenAsync(PostgresConnection.Text(database.Url));
+        await using var slow = await PostgresConnection.OpenAsync(PostgresConnection.BuildConnectionString(database.Url));
         await using var transaction = await slow.BeginTransactionAsync();
         await using var write = slow.Command(
             $"""
@@ -57,7 +57,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         await write.ExecuteNonQueryAsync();
         await BeginAsync(peer.Engine, new SessionId("quick"));
 
-        using var journal = JournalAccess.Read(peer.Engine.Options, Journals.Default);
+        using var journal = JournalAccess.OpenReader(peer.Engine.Options, Journals.Default);
         var reading = Task.Run(() => journal.Read(0, 10));
         await using var waiting = slow.Command("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted");
         await Eventually.TrueAsync(async () => reading.IsCompleted || (long)(await waiting.ExecuteScalarAsync())! > 0);

@@ -52,7 +52,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         var second = _directories.Next();
         var replicas = PeerFormats.CreateStoreMirrors(second, Assert.Fail);
         using var store = MatrixStore.Open(options.DataDirectory, out _);
-        store.AttachDatabase(MatrixStore.Shared.WriterFor(options, Akka.Event.NoLogger.Instance));
+        store.AttachDatabase(MatrixStore.Shared.GetWriterFactory(options, Akka.Event.NoLogger.Instance));
         var index = new CapabilityIndex(store);
         await AfterAsync(
             () => Put("a", "helmDeploy", "Deploys charts."),
@@ -92,7 +92,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await RunAsync(options, api => api.CallAsync("ledger.audit"));
         var (next, term) = (Elsewhere(options), options with { Database = options.Database! with { Term = 1 } });
         var grant = new StorageGrant("buyer", 1 << 20, DateTimeOffset.FromUnixTimeSeconds(4_000_000_000));
-        await using (var notes = new NoteStore(options.DataDirectory, NoteStore.Shared.WriterFor(term, Akka.Event.NoLogger.Instance)))
+        await using (var notes = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(term, Akka.Event.NoLogger.Instance)))
         {
             await notes.GrantAsync(grant, DateTimeOffset.UnixEpoch);
             PeerFormats.CreateStoreMirrors(next.DataDirectory, Assert.Fail).CatchUp(term.Database, default);
@@ -100,10 +100,10 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             Assert.Equal([grant], there.GetGrants());
         }
 
-        using (var writer = LedgerFile.Shared.WriterFor(term, Akka.Event.NoLogger.Instance)!())
+        using (var writer = LedgerFile.Shared.GetWriterFactory(term, Akka.Event.NoLogger.Instance)!())
         using (var ledger = LedgerFile.Open(Path.Combine(options.DataDirectory, LedgerFile.FileName), out _))
         {
-            writer.Capture(ledger.Connection);
+            writer.CaptureChanges(ledger.Connection);
             ledger.Execute("INSERT INTO heard VALUES ('other', 0, 0, 1, 1, 0, x'')");
         }
 
@@ -150,7 +150,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         var database = options.Database! with { Term = 1 };
         await using var notes = new NoteStore(
             options.DataDirectory,
-            NoteStore.Shared.WriterFor(options with { Database = database }, Akka.Event.NoLogger.Instance)
+            NoteStore.Shared.GetWriterFactory(options with { Database = database }, Akka.Event.NoLogger.Instance)
         );
         await using (var connection = PostgresConnection.Open(database.Url))
         await using (var next = connection.Command("UPDATE hyperspace.peer SET term = 2"))

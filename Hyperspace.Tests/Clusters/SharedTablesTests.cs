@@ -48,7 +48,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
             for (var save = 0; save < 4; save++)
             {
                 Change(file, random);
-                await writer.SaveAsync();
+                await writer.FlushAsync();
                 saved = ContentOf(directory);
                 foreach (var other in directories.Where(other => other != directory && random.Next(3) == 0))
                 {
@@ -57,7 +57,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
 
                 if (random.Next(8) == 0)
                 {
-                    new RowTable(database, Store.FileName).Purge(RowTable.Positions(database.Url)[Store.FileName].Writer, TimeSpan.Zero);
+                    new StoreRowTable(database, Store.FileName).Purge(StoreRowTable.GetLatestPositions(database.Url)[Store.FileName].Writer, TimeSpan.Zero);
                 }
             }
 
@@ -82,9 +82,9 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
         // Corrupt the row, so that reading it again would fail.
         await RunAsync(@"UPDATE hyperspace.store_rows SET content = '\xff'");
         file.Execute("INSERT INTO plain VALUES ('new')");
-        await writer.SaveAsync();
+        await writer.FlushAsync();
         Assert.Equal(ContentOf(first), Follow(database, second));
-        using var replica = Replica.Open(Store, first);
+        using var replica = StoreMirror.Open(Store, first);
         await Eventually.TrueAsync(() => replica.OutboxLength == 0);
     }
 
@@ -93,7 +93,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     {
         await CreateAsync();
         var (first, warnings) = (_directories.Next(), new List<string>());
-        using var former = RowWriter.Begin(await NextTermAsync(), Store, first, warnings.Add);
+        using var former = StoreOutboxWriter.Start(await NextTermAsync(), Store, first, warnings.Add);
         using var file = Open(first, former);
         var database = await NextTermAsync();
         for (var again = 0; again < 2; again++)
@@ -101,7 +101,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
             file.Execute("INSERT INTO plain VALUES ('late')");
             Assert.Contains(
                 "another process runs this peer",
-                (await Assert.ThrowsAsync<DatabaseException>(former.SaveAsync)).Message,
+                (await Assert.ThrowsAsync<DatabaseException>(former.FlushAsync)).Message,
                 StringComparison.Ordinal
             );
         }
@@ -112,23 +112,23 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughTheory]
-    [InlineData(StoreLimits.OutboxEntries, false)]
+    [InlineData(StoreLimits.MaxOutboxEntries, false)]
     [InlineData(2, true)]
     public async Task Changes_made_during_a_database_outage_are_saved_after_it(int maxOutbox, bool isEmptied)
     {
         await CreateAsync();
         var (first, second, database) = (_directories.Next(), _directories.Next(), await NextTermAsync());
-        using var writer = RowWriter.Begin(database, Store, first, _ => { }, maxOutbox);
+        using var writer = StoreOutboxWriter.Start(database, Store, first, _ => { }, maxOutbox);
         using var file = Open(first, writer);
         file.Execute("INSERT INTO named VALUES (1, 'goes', 1), (2, 'stays', 2)");
-        await writer.SaveAsync();
+        await writer.FlushAsync();
         Follow(database, second);
         await server.StopAsync();
         try
         {
             file.Execute("DELETE FROM named WHERE name = 'goes'; INSERT INTO plain VALUES (1), (2), (3)");
-            await Assert.ThrowsAsync<DatabaseException>(writer.SaveAsync);
-            using var replica = Replica.Open(Store, first);
+            await Assert.ThrowsAsync<DatabaseException>(writer.FlushAsync);
+            using var replica = StoreMirror.Open(Store, first);
             await Eventually.TrueAsync(() => replica.OutboxLength == 0 == isEmptied);
         }
         finally
@@ -136,7 +136,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
             await server.StartAsync();
         }
 
-        await Eventually.TrueAsync(async () => await Record.ExceptionAsync(writer.SaveAsync) is null);
+        await Eventually.TrueAsync(async () => await Record.ExceptionAsync(writer.FlushAsync) is null);
         Assert.Equal(ContentOf(first), Follow(database, second));
     }
 
@@ -172,12 +172,12 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
         using var file = Open(first, writer);
         await RunAsync(Backup);
         file.Execute("INSERT INTO plain VALUES ('lost')");
-        await writer.SaveAsync();
+        await writer.FlushAsync();
         await RunAsync(Restore);
         if (comesMore)
         {
             file.Execute("INSERT INTO plain VALUES ('more')");
-            await writer.SaveAsync();
+            await writer.FlushAsync();
         }
         else
         {
@@ -192,12 +192,12 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     {
         await CreateAsync();
         var (first, warnings) = (_directories.Next(), new List<string>());
-        using var writer = RowWriter.Begin(await NextTermAsync(), Store, first, warnings.Add);
+        using var writer = StoreOutboxWriter.Start(await NextTermAsync(), Store, first, warnings.Add);
         using var file = Open(first, writer);
         file.Execute("INSERT INTO plain VALUES (1); BEGIN IMMEDIATE");
         for (var i = 0; i < 3; i++)
         {
-            await writer.SaveAsync();
+            await writer.FlushAsync();
         }
 
         // Waiting for the lock would have logged a warning.
@@ -211,7 +211,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
         await CreateAsync();
         var (first, database) = (_directories.Next(), await NextTermAsync());
         await File.WriteAllTextAsync(Path.Combine(first, Store.FileName), new string('-', 4096));
-        var refused = Assert.Throws<DatabaseException>(() => new Replicas([Store], first, _ => { }).MoveInto(database, default));
+        var refused = Assert.Throws<DatabaseException>(() => new StoreMirrorSet([Store], first, _ => { }).MigrateToDatabase(database, default));
         Assert.Contains($"{Store.FileName} is corrupt", refused.Message, StringComparison.Ordinal);
     }
 
@@ -224,7 +224,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
         await File.WriteAllTextAsync(Path.Combine(damaged, Store.FileName), new string('-', 4096));
         Assert.Equal(ContentOf(first), Follow(database, damaged));
 
-        new Replicas([Store with { Tables = ["pairs"] }], older, _ => { }).CatchUp(database, default);
+        new StoreMirrorSet([Store with { Tables = ["pairs"] }], older, _ => { }).CatchUp(database, default);
         Assert.Equal("", ContentOf(older));
         Assert.Equal(ContentOf(first), Follow(database, older));
     }
@@ -271,16 +271,16 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
 
     private static string Follow(DatabaseOptions database, string directory)
     {
-        new Replicas([Store], directory, _ => { }).CatchUp(database, default);
+        new StoreMirrorSet([Store], directory, _ => { }).CatchUp(database, default);
         return ContentOf(directory);
     }
 
-    private static RowWriter Begin(DatabaseOptions database, string directory) => RowWriter.Begin(database, Store, directory, _ => { });
+    private static StoreOutboxWriter Begin(DatabaseOptions database, string directory) => StoreOutboxWriter.Start(database, Store, directory, _ => { });
 
-    private static SqliteConnection Open(string directory, RowWriter writer)
+    private static SqliteConnection Open(string directory, StoreOutboxWriter writer)
     {
         var file = Store.Open(Path.Combine(directory, Store.FileName));
-        writer.Capture(file);
+        writer.CaptureChanges(file);
         return file;
     }
 
@@ -290,7 +290,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
         using var writer = Begin(database, directory);
         using var file = Open(directory, writer);
         file.Execute("INSERT INTO plain VALUES ($value)", ("$value", value));
-        await writer.SaveAsync();
+        await writer.FlushAsync();
         return database;
     }
 
@@ -298,7 +298,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     {
         _url = await server.CreateAsync();
         await using var connection = PostgresConnection.Open(PostgresServer.Parse(_url));
-        await PostgresSchema.MakeAsync(connection, TimeProvider.System, default);
+        await PostgresSchema.MigrateAsync(connection, TimeProvider.System, default);
         await RunAsync("INSERT INTO hyperspace.peer (peer_id) VALUES ('peer')");
     }
 

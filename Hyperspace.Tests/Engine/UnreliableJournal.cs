@@ -18,7 +18,7 @@ public sealed class UnreliableJournal : MemoryJournal
             new[] { Journals.Default, Journals.Payments }.Select(journal =>
                 $$"""
                     {{journal}} { class = "{{typeof(UnreliableJournal).AssemblyQualifiedName}}", plugin-dispatcher = "akka.actor.default-dispatcher" }
-                    {{Journals.SnapshotsOf(
+                    {{Journals.GetSnapshotPluginId(
                         journal
                     )}} { class = "{{typeof(UnreliableSnapshots).AssemblyQualifiedName}}", plugin-dispatcher = "akka.actor.default-dispatcher" }
 

@@ -91,7 +91,7 @@ public class LearningJournalTests
     public void Journal_record_matches_its_frozen_bytes(string manifest)
     {
         Assert.True(Frozen.TryGetValue(manifest, out var frozen), $"No frozen bytes exist for manifest {manifest}. Add them to this test.");
-        Assert.Equal(manifest, LearningJournal.Format.ManifestOf(frozen.Record));
+        Assert.Equal(manifest, LearningJournal.Format.GetManifest(frozen.Record));
         Assert.Equal(frozen.Hex, Convert.ToHexStringLower(LearningJournal.Format.ToBytes(frozen.Record)));
         Assert.Equal(frozen.Record, LearningJournal.Format.FromBytes(manifest, Convert.FromHexString(frozen.Hex)));
     }

@@ -17,7 +17,7 @@ public sealed class PaidOutcomesTests : IDisposable
     {
         var path = Path.Combine(_directory.FullName, "outcomes.db");
         _file = new SqliteStore(() => new SqliteStatements(SqliteFile.Open(path, SqliteOutcomes.Schema)));
-        _outcomes = SqliteOutcomes.Of(_file);
+        _outcomes = SqliteOutcomes.CreateReader(_file);
     }
 
     public void Dispose()
@@ -39,27 +39,27 @@ public sealed class PaidOutcomesTests : IDisposable
     [Fact]
     public async Task Oldest_outcomes_are_evicted_and_large_outcomes_do_not_evict_small_ones()
     {
-        const int Most = OutcomeLimits.LargeBytes;
+        const int Most = OutcomeLimits.LargeThresholdBytes;
         await KeepAsync(Start, ("p", "large", 2 * Most), ("p", "first", 10), ("p", "second", Most));
-        await KeepAsync(Start, [.. Enumerable.Range(0, OutcomeLimits.TotalLargeBytes / (4 * Most)).Select(i => ("p", $"large {i}", 4 * Most))]);
+        await KeepAsync(Start, [.. Enumerable.Range(0, OutcomeLimits.MaxTotalLargeBytes / (4 * Most)).Select(i => ("p", $"large {i}", 4 * Most))]);
         Assert.Null(await _outcomes.FindAsync("p", "large"));
         Assert.NotNull(await _outcomes.FindAsync("p", "large 1"));
         Assert.NotNull(await _outcomes.FindAsync("p", "first"));
 
-        await KeepAsync(Start, [.. Enumerable.Range(0, OutcomeLimits.TotalBytes / Most).Select(i => ("p", $"{i}", Most))]);
+        await KeepAsync(Start, [.. Enumerable.Range(0, OutcomeLimits.MaxTotalBytes / Most).Select(i => ("p", $"{i}", Most))]);
         Assert.Null(await _outcomes.FindAsync("p", "first"));
         Assert.Null(await _outcomes.FindAsync("p", "second"));
         Assert.NotNull(await _outcomes.FindAsync("p", "1"));
-        Assert.InRange(await _file.ReadAsync(file => (long)file.Scalar("SELECT sum(length(outcome)) FROM outcomes")!), 1, OutcomeLimits.TotalBytes);
+        Assert.InRange(await _file.ReadAsync(file => (long)file.Scalar("SELECT sum(length(outcome)) FROM outcomes")!), 1, OutcomeLimits.MaxTotalBytes);
     }
 
     [Fact]
     public async Task Outcome_older_than_a_day_is_evicted_by_the_next_write()
     {
         await KeepAsync(Start, ("p", "old", 10));
-        await KeepAsync(Start + OutcomeLimits.Lifetime, ("p", "day", 10));
+        await KeepAsync(Start + OutcomeLimits.Retention, ("p", "day", 10));
         Assert.NotNull(await _outcomes.FindAsync("p", "old"));
-        await KeepAsync(Start + OutcomeLimits.Lifetime + TimeSpan.FromSeconds(1), ("p", "new", 10));
+        await KeepAsync(Start + OutcomeLimits.Retention + TimeSpan.FromSeconds(1), ("p", "new", 10));
         Assert.Null(await _outcomes.FindAsync("p", "old"));
         Assert.NotNull(await _outcomes.FindAsync("p", "day"));
     }
@@ -71,7 +71,7 @@ public sealed class PaidOutcomesTests : IDisposable
         await engine.StopAsync();
         engine.OnFile("payments.db", "DROP TABLE outcomes; DROP TABLE large_outcomes", drop => drop.ExecuteNonQuery());
         await engine.StartAgainAsync();
-        Assert.Null(await PaidOutcomes.Of(engine.System).FindAsync("p", "r"));
+        Assert.Null(await PaidOutcomes.For(engine.System).FindAsync("p", "r"));
     }
 
     private Task KeepAsync(DateTimeOffset now, params (string Caller, string RequestId, int Bytes)[] outcomes) =>
@@ -79,7 +79,7 @@ public sealed class PaidOutcomesTests : IDisposable
         {
             foreach (var (caller, requestId, bytes) in outcomes)
             {
-                SqliteOutcomes.Keep(file, new PaidOutcome(caller, requestId, new byte[bytes]), now);
+                SqliteOutcomes.Save(file, new PaidOutcome(caller, requestId, new byte[bytes]), now);
             }
         });
 }

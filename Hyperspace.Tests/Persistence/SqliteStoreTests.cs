@@ -48,7 +48,7 @@ public sealed class SqliteStoreTests : IDisposable
     public async Task Uncontended_write_runs_inline_and_a_contended_write_is_queued()
     {
         var here = Environment.CurrentManagedThreadId;
-        var alone = _store.WriteAsync(file => Assert.Equal(here, Environment.CurrentManagedThreadId), isAlone: true);
+        var alone = _store.WriteAsync(file => Assert.Equal(here, Environment.CurrentManagedThreadId), isOnlyWrite: true);
         Assert.True(alone.IsCompletedSuccessfully);
 
         using var isOpen = new ManualResetEventSlim();
@@ -59,8 +59,8 @@ public sealed class SqliteStoreTests : IDisposable
             isOpen.Wait();
         });
         isWriting.Wait();
-        var second = _store.WriteAsync(file => Add(file, 1), isAlone: true);
-        var third = _store.WriteAsync(file => Add(file, 2), isAlone: true);
+        var second = _store.WriteAsync(file => Add(file, 1), isOnlyWrite: true);
+        var third = _store.WriteAsync(file => Add(file, 2), isOnlyWrite: true);
         Assert.False(third.IsCompleted);
         isOpen.Set();
         await Task.WhenAll(first, second, third);
@@ -82,18 +82,18 @@ public sealed class SqliteStoreTests : IDisposable
                     there = Environment.CurrentManagedThreadId;
                     time.Advance(taking);
                 },
-                isAlone: true
+                isOnlyWrite: true
             );
             return here == there;
         }
 
         // The writer holds its lock briefly after it completes a write.
-        async Task UntilWrittenHereAsync() => await Eventually.TrueAsync(() => IsWrittenHereAsync(SqliteStore.QuickCommit));
+        async Task UntilWrittenHereAsync() => await Eventually.TrueAsync(() => IsWrittenHereAsync(SqliteStore.MaxInlineCommitDuration));
 
         Assert.False(await IsWrittenHereAsync(TimeSpan.Zero));
         await UntilWrittenHereAsync();
-        Assert.True(await IsWrittenHereAsync(2 * SqliteStore.QuickCommit));
-        Assert.False(await IsWrittenHereAsync(2 * SqliteStore.QuickCommit));
+        Assert.True(await IsWrittenHereAsync(2 * SqliteStore.MaxInlineCommitDuration));
+        Assert.False(await IsWrittenHereAsync(2 * SqliteStore.MaxInlineCommitDuration));
         Assert.False(await IsWrittenHereAsync(TimeSpan.Zero));
         await UntilWrittenHereAsync();
     }
@@ -101,7 +101,7 @@ public sealed class SqliteStoreTests : IDisposable
     [Fact]
     public async Task Failed_inline_write_is_rolled_back()
     {
-        await Assert.ThrowsAsync<SqliteException>(() => _store.WriteAsync(file => Array.ForEach([1, 1], id => Add(file, id)), isAlone: true));
+        await Assert.ThrowsAsync<SqliteException>(() => _store.WriteAsync(file => Array.ForEach([1, 1], id => Add(file, id)), isOnlyWrite: true));
         await AddAsync(2);
         Assert.Equal([2L], await IdsAsync());
     }
@@ -112,7 +112,7 @@ public sealed class SqliteStoreTests : IDisposable
         await AddAsync(0);
         var path = Path.Combine(_directory.FullName, "notes.db");
         var empty = new FileInfo(path).Length;
-        for (var id = 1; id < SqliteCheckpoints.Commits; id++)
+        for (var id = 1; id < SqliteCheckpoints.CommitsPerCheckpoint; id++)
         {
             await AddAsync(id);
         }
@@ -140,7 +140,7 @@ public sealed class SqliteStoreTests : IDisposable
         var writes = Enumerable.Range(1, 100).Select(AddAsync).ToList();
         _store.Dispose();
         await Task.WhenAll(writes);
-        using var file = SqliteFile.OpenToRead(Path.Combine(_directory.FullName, "notes.db"));
+        using var file = SqliteFile.OpenReadOnly(Path.Combine(_directory.FullName, "notes.db"));
         Assert.Equal(100L, file.Command("SELECT count(*) FROM notes").ExecuteScalar());
     }
 

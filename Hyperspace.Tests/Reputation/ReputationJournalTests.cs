@@ -50,7 +50,7 @@ public class ReputationJournalTests
     public void Journal_record_matches_its_frozen_bytes(string manifest)
     {
         var (record, hex) = Frozen[manifest];
-        Assert.Equal(manifest, ReputationJournal.Format.ManifestOf(record));
+        Assert.Equal(manifest, ReputationJournal.Format.GetManifest(record));
         Assert.Equal(hex, Convert.ToHexStringLower(ReputationJournal.Format.ToBytes(record)));
         var back = ReputationJournal.Format.FromBytes(manifest, Convert.FromHexString(hex));
         Assert.Equal(JsonSerializer.Serialize(record, record.GetType()), JsonSerializer.Serialize(back, back.GetType()));

@@ -66,7 +66,7 @@ public class SessionJournalTests
     public void Each_event_round_trips_through_its_frozen_bytes(string manifest, string hex)
     {
         var record = Records[manifest];
-        Assert.Equal(manifest, SessionJournal.Format.ManifestOf(record));
+        Assert.Equal(manifest, SessionJournal.Format.GetManifest(record));
         Assert.Equal(hex, Convert.ToHexStringLower(SessionJournal.Format.ToBytes(record)));
         Assert.Equal(record, SessionJournal.Format.FromBytes(manifest, Convert.FromHexString(hex)));
     }
@@ -109,7 +109,7 @@ public class SessionJournalTests
         )
         {
             Assert.Equal(hex, Convert.ToHexStringLower(SessionJournal.Format.ToBytes(record)));
-            Assert.Equal(record, SessionJournal.Format.FromBytes(SessionJournal.Format.ManifestOf(record), Convert.FromHexString(hex)));
+            Assert.Equal(record, SessionJournal.Format.FromBytes(SessionJournal.Format.GetManifest(record), Convert.FromHexString(hex)));
         }
     }
 

@@ -153,7 +153,7 @@ public class SessionKeyTests
 
     private static SessionState Replayed(Session session) =>
         session
-            .Events.Select(e => (ISessionEvent)SessionJournal.Format.FromBytes(SessionJournal.Format.ManifestOf(e), SessionJournal.Format.ToBytes(e)))
+            .Events.Select(e => (ISessionEvent)SessionJournal.Format.FromBytes(SessionJournal.Format.GetManifest(e), SessionJournal.Format.ToBytes(e)))
             .Aggregate((SessionState?)null, SessionState.Apply)!;
 
     private sealed record Step(string Kind, string Key, string Operation);

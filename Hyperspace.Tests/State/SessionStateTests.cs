@@ -47,7 +47,7 @@ public class SessionStateTests
 
         var format = SessionJournal.Format;
         var replayed = session
-            .Events.Select(e => (ISessionEvent)format.FromBytes(format.ManifestOf(e), format.ToBytes(e)))
+            .Events.Select(e => (ISessionEvent)format.FromBytes(format.GetManifest(e), format.ToBytes(e)))
             .Aggregate((SessionState?)null, SessionState.Apply)!;
         var restored = (SessionState)format.FromBytes("session-snapshot:1", format.ToBytes(session.State));
         foreach (var other in new[] { replayed, restored })

@@ -237,7 +237,7 @@ public class ToolRegistryStateTests
                 _ => PersistAndReply(s, Follow(Attach($"s{step.Name % 3}", "s"), $"a{step.Kind % 4}")),
             });
         var format = ToolsJournal.Format;
-        var back = (ToolRegistryState)format.FromBytes(format.ManifestOf(state), format.ToBytes(state));
+        var back = (ToolRegistryState)format.FromBytes(format.GetManifest(state), format.ToBytes(state));
         Assert.Equal(format.ToBytes(state), format.ToBytes(back));
         Assert.Equal(state.Tools.Keys, back.Tools.Keys);
         Assert.All(state.Tools.Values.Where(t => t.Provider.Type == McpRunner.TypeName), t =>
@@ -280,7 +280,7 @@ public class ToolRegistryStateTests
         return decision.Events.Aggregate(state, (s, e) =>
         {
             var format = ToolsJournal.Format;
-            return s.Apply((IToolRegistryEvent)format.FromBytes(format.ManifestOf(e), format.ToBytes(e)));
+            return s.Apply((IToolRegistryEvent)format.FromBytes(format.GetManifest(e), format.ToBytes(e)));
         });
     }
 }

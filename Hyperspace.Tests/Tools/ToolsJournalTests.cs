@@ -48,7 +48,7 @@ public class ToolsJournalTests
     public void Each_record_round_trips_through_its_frozen_bytes(string manifest)
     {
         var (record, hex) = Frozen[manifest];
-        Assert.Equal(manifest, ToolsJournal.Format.ManifestOf(record));
+        Assert.Equal(manifest, ToolsJournal.Format.GetManifest(record));
         Assert.Equal(hex, Convert.ToHexStringLower(ToolsJournal.Format.ToBytes(record)));
         var back = ToolsJournal.Format.FromBytes(manifest, Convert.FromHexString(hex));
         Assert.Equal(JsonSerializer.Serialize(record, record.GetType()), JsonSerializer.Serialize(back, back.GetType()));

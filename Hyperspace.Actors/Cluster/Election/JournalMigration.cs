@@ -43,7 +43,7 @@ internal static class JournalMigration
         await using var command = connection.Command(
             $"""
             SELECT directory || ' on ' || host FROM hyperspace.moves
-            WHERE NOT EXISTS (SELECT FROM {PostgresSchema.EventsOf(Journals.Default)}) AND NOT EXISTS (SELECT FROM {PostgresSchema.EventsOf(Journals.Payments)})
+            WHERE NOT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(Journals.Default)}) AND NOT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(Journals.Payments)})
             """
         );
         if (!JournalAccess.HasJournalFiles(dataDirectory) && await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is string location)
@@ -70,7 +70,7 @@ internal static class JournalMigration
         // Copy the other files first, because other processes may start as soon as the journals are in the database.
         await new FileCopies(database, dataDirectory).SaveFirstAsync(cancellationToken).ConfigureAwait(false);
         var (url, pending) = (database.Url, Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
-        await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.Text(url, isPooled: false), cancellationToken).ConfigureAwait(false);
+        await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.BuildConnectionString(url, isPooled: false), cancellationToken).ConfigureAwait(false);
         await using (var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false))
         {
             await using var hold = connection.Command("SELECT hyperspace.hold_term($1, false)", database.Term);
@@ -78,7 +78,7 @@ internal static class JournalMigration
             foreach (var (journal, name) in pending)
             {
                 using var file = SqliteJournals.Open(dataDirectory, journal);
-                file.Execute(SqliteJournals.SchemaOf(journal));
+                file.Execute(SqliteJournals.GetSchema(journal));
                 if (await IsMigratedAsync(connection, file, journal, cancellationToken).ConfigureAwait(false) is not { } isMigrated)
                 {
                     throw new DatabaseException(
@@ -122,8 +122,8 @@ internal static class JournalMigration
 
         await using var check = connection.Command(
             $"""
-            SELECT EXISTS (SELECT FROM {PostgresSchema.EventsOf(journal)}),
-            EXISTS (SELECT FROM {PostgresSchema.EventsOf(journal)} WHERE ordering = $1 AND persistence_id = $2 AND sequence_number = $3)
+            SELECT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(journal)}),
+            EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(journal)} WHERE ordering = $1 AND persistence_id = $2 AND sequence_number = $3)
             """,
             row.GetInt64(0),
             row.GetString(1),
@@ -141,7 +141,7 @@ internal static class JournalMigration
 
     private static async Task CopyAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
     {
-        var events = PostgresSchema.EventsOf(journal);
+        var events = PostgresSchema.GetJournalTable(journal);
         (string, NpgsqlDbType)[] columns =
         [
             ("ordering", NpgsqlDbType.Bigint),
@@ -164,7 +164,7 @@ internal static class JournalMigration
             ("manifest", NpgsqlDbType.Varchar),
             ("serializer_id", NpgsqlDbType.Integer),
         ];
-        await CopyAsync(connection, file, "snapshot", PostgresSchema.SnapshotsOf(journal), columns, cancellationToken).ConfigureAwait(false);
+        await CopyAsync(connection, file, "snapshot", PostgresSchema.GetSnapshotTable(journal), columns, cancellationToken).ConfigureAwait(false);
         await using var next = connection.Command($"SELECT setval(pg_get_serial_sequence('{events}', 'ordering'), max(ordering)) FROM {events}");
         await next.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }

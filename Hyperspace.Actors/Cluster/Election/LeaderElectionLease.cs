@@ -40,7 +40,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     private Task _heartbeatLoop = Task.CompletedTask;
 
     private LeaderElectionLease(DatabaseOptions database, TimeProvider time) =>
-        (_database, _time, _connectionString) = (database, time, PostgresConnection.Text(database.Url, isPooled: false));
+        (_database, _time, _connectionString) = (database, time, PostgresConnection.BuildConnectionString(database.Url, isPooled: false));
 
     /// <summary>The term in which this process is the leader.</summary>
     public long Term { get; private set; }
@@ -77,7 +77,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
         try
         {
             var connection = await lease.ConnectAsync(cancellationToken).ConfigureAwait(false);
-            await PostgresSchema.MakeAsync(connection, time, cancellationToken).ConfigureAwait(false);
+            await PostgresSchema.MigrateAsync(connection, time, cancellationToken).ConfigureAwait(false);
             await PeerFencingTable.RegisterPeerAsync(connection, database, dataDirectory, time, cancellationToken).ConfigureAwait(false);
             await JournalMigration.RegisterPendingAsync(connection, dataDirectory, cancellationToken).ConfigureAwait(false);
             await lease.WaitForLeadershipAsync(dataDirectory, onFollower, cancellationToken).ConfigureAwait(false);
@@ -93,7 +93,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
             await lease.DisposeAsync().ConfigureAwait(false);
             if (e is NpgsqlException)
             {
-                throw PostgresConnection.Explain(database.Url, e);
+                throw PostgresConnection.ToDatabaseException(database.Url, e);
             }
 
             throw;
@@ -217,7 +217,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     private async Task<bool> TryBeginTermAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
-        await using var wait = connection.Command($"SET LOCAL lock_timeout = '3s'; SELECT pg_advisory_xact_lock({PostgresSchema.TermLock})");
+        await using var wait = connection.Command($"SET LOCAL lock_timeout = '3s'; SELECT pg_advisory_xact_lock({PostgresSchema.FencingLockId})");
         try
         {
             await wait.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);

@@ -11,14 +11,14 @@ internal static class LeaderLock
     /// <summary>Tries to acquire the lock. Returns false if another connection holds it.</summary>
     public static async Task<bool> TryAcquireAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
-        await using var command = connection.Command($"SELECT pg_try_advisory_lock({PostgresSchema.PeerLock})");
+        await using var command = connection.Command($"SELECT pg_try_advisory_lock({PostgresSchema.LeaderLockId})");
         return (bool)(await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!;
     }
 
     /// <summary>Releases the lock and notifies the listening followers.</summary>
     public static async Task ReleaseAsync(NpgsqlConnection connection)
     {
-        await using var command = connection.Command($"SELECT pg_advisory_unlock({PostgresSchema.PeerLock}); NOTIFY {ReleasedChannel}");
+        await using var command = connection.Command($"SELECT pg_advisory_unlock({PostgresSchema.LeaderLockId}); NOTIFY {ReleasedChannel}");
         await command.ExecuteNonQueryAsync().ConfigureAwait(false);
     }
 

@@ -70,7 +70,7 @@ internal static class HeartbeatTable
             WHERE locktype = 'advisory' AND granted AND pid <> pg_backend_pid() AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
             AND (classid::bigint << 32) + objid::bigint = $1
             """,
-            PostgresSchema.TermLock
+            PostgresSchema.FencingLockId
         );
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
@@ -88,7 +88,7 @@ internal static class HeartbeatTable
             WHERE datid = (SELECT oid FROM pg_database WHERE datname = current_database()) AND application_name = $1
             AND wait_event = 'ClientRead' AND xact_start < now() - $2
             """,
-            PostgresConnection.Member,
+            PostgresConnection.MemberApplicationName,
             timeout
         );
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);

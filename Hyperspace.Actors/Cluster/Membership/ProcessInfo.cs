@@ -40,7 +40,7 @@ public sealed record ProcessInfo(string Host, int ProcessId, bool IsLeader, Date
         try
         {
             await using var connection = await PostgresConnection
-                .OpenAsync(PostgresConnection.Text(url, isPooled: false), cancellationToken)
+                .OpenAsync(PostgresConnection.BuildConnectionString(url, isPooled: false), cancellationToken)
                 .ConfigureAwait(false);
             return await HeartbeatTable.ListAsync(connection, cancellationToken).ConfigureAwait(false);
         }
@@ -50,7 +50,7 @@ public sealed record ProcessInfo(string Host, int ProcessId, bool IsLeader, Date
         }
         catch (NpgsqlException e)
         {
-            throw PostgresConnection.Explain(url, e);
+            throw PostgresConnection.ToDatabaseException(url, e);
         }
     }
 }

@@ -30,7 +30,7 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private readonly LearningServices _services;
     private readonly IActorRef _reflector;
-    private readonly SnapshotPace _pace = new(EventsPerSnapshot);
+    private readonly SnapshotPolicy _pace = new(EventsPerSnapshot);
     private PlaybookCuratorState _state;
     private bool _hasRuns;
     private (PlaybookCuratorState State, long Trust, Playbook Playbook)? _cachedPlaybook;
@@ -228,7 +228,7 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private void Apply(EnvelopeKept e)
     {
-        _pace.Wrote(e.Envelope.Length);
+        _pace.RecordEvent(e.Envelope.Length);
         _state = _state.Add(LearningJournal.OpenEnvelope(e.Envelope), out _);
         if (!e.Reflected.IsEmpty)
         {

@@ -60,7 +60,7 @@ internal static class ExperienceFile
     public static void EnsureCreated(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        SqliteJournals.KeepPrivate(path);
+        SqliteJournals.RestrictToOwner(path);
         using var connection = OpenWrite(path);
         using var version = connection.Command("PRAGMA user_version");
         switch ((long)version.ExecuteScalar()!)

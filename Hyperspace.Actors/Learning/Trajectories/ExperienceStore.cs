@@ -30,7 +30,7 @@ internal sealed class ExperienceStore : IExperienceStore
     private readonly ILogger _log;
     private readonly Func<ExperienceWriter> _openWriter;
     private readonly Task _writeLoop;
-    private readonly RowWriter? _mirror;
+    private readonly StoreOutboxWriter? _mirror;
 
     // Null after a failed rollback. The next batch opens a new writer.
     private volatile ExperienceWriter? _writer;
@@ -52,7 +52,7 @@ internal sealed class ExperienceStore : IExperienceStore
         ExperienceLimits limits,
         ILogger log,
         Func<string, bool>? isTrusted = null,
-        Func<RowWriter>? createMirror = null
+        Func<StoreOutboxWriter>? createMirror = null
     )
     {
         _path = Path.Combine(dataDirectory, ExperienceFile.FileName);
@@ -64,7 +64,7 @@ internal sealed class ExperienceStore : IExperienceStore
         _openWriter = () =>
         {
             var file = ExperienceFile.OpenWrite(_path);
-            _mirror?.Capture(file);
+            _mirror?.CaptureChanges(file);
             return new ExperienceWriter(file, self, limits, isTrusted);
         };
         _writer = _openWriter();
@@ -89,7 +89,7 @@ internal sealed class ExperienceStore : IExperienceStore
         try
         {
             // Save even if the run already exists, because the first attempt to save it may have failed.
-            await _mirror.SaveAsync().ConfigureAwait(false);
+            await _mirror.FlushAsync().ConfigureAwait(false);
             return outcome;
         }
         catch (DatabaseException e)

@@ -38,17 +38,17 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     private readonly SqliteCommand _find;
     private readonly Lock _readLock = new();
     private readonly Task _writeLoop;
-    private readonly RowWriter? _rowWriter;
+    private readonly StoreOutboxWriter? _rowWriter;
     private SqliteTransaction? _transaction;
 
     /// <param name="directory">The data directory.</param>
     /// <param name="createRowWriter">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
-    public NoteStore(string directory, Func<RowWriter>? createRowWriter = null)
+    public NoteStore(string directory, Func<StoreOutboxWriter>? createRowWriter = null)
     {
         var path = Path.Combine(directory, FileName);
         _rowWriter = createRowWriter?.Invoke();
         _writer = Shared.Open(path);
-        _rowWriter?.Capture(_writer);
+        _rowWriter?.CaptureChanges(_writer);
         _insert = _writer.Command(
             "INSERT OR IGNORE INTO records VALUES ($vnode, $id, $author, $bytes)",
             ("$vnode", 0),
@@ -58,7 +58,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         );
         _delete = _writer.Command("DELETE FROM records WHERE vnode = $vnode AND id = $id", ("$vnode", 0), ("$id", ""));
         _rowWriter?.ReplayLateRecords(Replay);
-        _reader = SqliteFile.OpenToRead(path);
+        _reader = SqliteFile.OpenReadOnly(path);
         _find = _reader.Command("SELECT bytes FROM records WHERE vnode = $vnode AND id = $id", ("$vnode", 0), ("$id", ""));
         _writeLoop = Task.Run(WriteAllAsync);
     }
@@ -275,7 +275,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     private async Task PersistAsync(Action write)
     {
         await Enqueue(write).ConfigureAwait(false);
-        await (_rowWriter?.SaveAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        await (_rowWriter?.FlushAsync() ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     private Task Enqueue(Action write)

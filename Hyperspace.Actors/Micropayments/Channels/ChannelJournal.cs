@@ -22,7 +22,7 @@ internal static class ChannelJournal
                         {
                             b.Events.Select(e => new Journal.BatchedEvent
                             {
-                                Manifest = Format!.ManifestOf(e),
+                                Manifest = Format!.GetManifest(e),
                                 Event = UnsafeByteOperations.UnsafeWrap(Format.ToBytes(e)),
                             }),
                         },
@@ -84,8 +84,8 @@ internal static class ChannelJournal
 }
 
 /// <summary>An ordered group of channel events that are persisted in a single write.</summary>
-internal sealed record ChannelBatch(IReadOnlyList<object> Events) : IBringsOutcomes
+internal sealed record ChannelBatch(IReadOnlyList<object> Events) : IHasPaidOutcomes
 {
     /// <inheritdoc/>
-    public IEnumerable<PaidOutcome> Outcomes => Events.OfType<IBringsOutcomes>().SelectMany(e => e.Outcomes);
+    public IEnumerable<PaidOutcome> Outcomes => Events.OfType<IHasPaidOutcomes>().SelectMany(e => e.Outcomes);
 }

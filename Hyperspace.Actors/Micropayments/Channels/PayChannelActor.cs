@@ -20,7 +20,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     private static readonly TimeSpan DeferredWriteDelay = TimeSpan.FromMilliseconds(50);
 
     // A snapshot contains every tracked request, so at least that many events must be written before the next snapshot.
-    private readonly SnapshotPace _pace = new(ChannelLimits.SnapshotEvery);
+    private readonly SnapshotPolicy _pace = new(ChannelLimits.SnapshotEvery);
     private List<object> _pendingEvents = [];
     private List<(Action Then, Action<object> Failed)> _pendingCallbacks = [];
     private List<(Action Then, Action<object> Failed)> _writingCallbacks = [];
@@ -42,7 +42,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
         Recover<object>(evt =>
         {
             State = apply(State, evt);
-            _pace.Wrote(evt is ChannelBatch batch ? batch.Events.Count : 1);
+            _pace.RecordEvent(evt is ChannelBatch batch ? batch.Events.Count : 1);
         });
         Command<Flush>(_ => Write());
         Command<ReceiveTimeout>(_ =>
@@ -194,7 +194,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
             events.ForEach(OnEventPersisted);
             var after = _writingCallbacks;
             (_isWriting, _writingCallbacks) = (false, []);
-            _pace.Wrote(events.Count);
+            _pace.RecordEvent(events.Count);
             if (_pace.IsDue(TrackedRequestCount))
             {
                 SaveSnapshot(SnapshotOf(written));

@@ -174,7 +174,7 @@ internal sealed partial class LedgerActor : JournaledActor
             Log.Warning("Discarded {0} because {1}; rebuilding it from the payments journal", LedgerFile.FileName, replaced);
         }
 
-        ledger.EnableReplication(LedgerFile.Shared.WriterFor(_services.Options, Log));
+        ledger.EnableReplication(LedgerFile.Shared.GetWriterFactory(_services.Options, Log));
         return ledger;
     }
 

@@ -54,7 +54,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
         {
             using var ledger = LedgerFile.OpenToRead(Path.Combine(options.DataDirectory, LedgerFile.FileName));
             using var rebuilt = LedgerFile.Open(path, out _);
-            using var journal = JournalAccess.Read(options, Journals.Payments);
+            using var journal = JournalAccess.OpenReader(options, Journals.Payments);
 
             // The transaction reads a consistent snapshot while the ledger continues to be updated.
             using var snapshot = ledger.Connection.BeginTransaction(deferred: true);

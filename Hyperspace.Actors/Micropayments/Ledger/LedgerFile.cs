@@ -104,7 +104,7 @@ internal sealed class LedgerFile : IDisposable
             discardReason = file.QueryInt64("SELECT count(*) FROM sqlite_master") > 0 ? "it has a different schema version" : null;
             file.Dispose();
         }
-        catch (SqliteException e) when (SqliteFile.IsDamage(e))
+        catch (SqliteException e) when (SqliteFile.IsCorruption(e))
         {
             discardReason = "it is corrupt";
         }
@@ -116,7 +116,7 @@ internal sealed class LedgerFile : IDisposable
     }
 
     /// <summary>Opens an existing ledger file for reading, concurrently with its writer.</summary>
-    public static LedgerFile OpenToRead(string path) => new(path, SqliteFile.OpenToRead(path));
+    public static LedgerFile OpenToRead(string path) => new(path, SqliteFile.OpenReadOnly(path));
 
     /// <summary>Returns the position up to which the journal has been projected.</summary>
     public LedgerPosition GetPosition()

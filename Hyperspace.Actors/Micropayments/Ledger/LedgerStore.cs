@@ -12,7 +12,7 @@ internal sealed class LedgerStore : IDisposable
 {
     private readonly IJournalReader _journal;
     private readonly LedgerFile _file;
-    private RowWriter? _shared;
+    private StoreOutboxWriter? _shared;
 
     private LedgerStore(IJournalReader journal, LedgerFile file, string self)
     {
@@ -42,7 +42,7 @@ internal sealed class LedgerStore : IDisposable
     public static LedgerStore Open(PeerOptions options, string self, out string? discardReason)
     {
         var path = Path.Combine(options.DataDirectory, LedgerFile.FileName);
-        var journal = JournalAccess.Read(options, Journals.Payments);
+        var journal = JournalAccess.OpenReader(options, Journals.Payments);
         try
         {
             var ledger = new LedgerStore(journal, LedgerFile.Open(path, out discardReason), self);
@@ -65,14 +65,14 @@ internal sealed class LedgerStore : IDisposable
 
     /// <summary>Loads received settlements from the peer's database and replicates later changes to it. Does nothing if the peer has no database.</summary>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
-    public void EnableReplication(Func<RowWriter>? createWriter)
+    public void EnableReplication(Func<StoreOutboxWriter>? createWriter)
     {
         _shared = createWriter?.Invoke();
-        _shared?.Capture(_file.Connection);
+        _shared?.CaptureChanges(_file.Connection);
     }
 
-    /// <inheritdoc cref="RowWriter.SaveAsync"/>
-    public Task SaveAsync() => _shared?.SaveAsync() ?? Task.CompletedTask;
+    /// <inheritdoc cref="StoreOutboxWriter.FlushAsync"/>
+    public Task SaveAsync() => _shared?.FlushAsync() ?? Task.CompletedTask;
 
     public void Dispose()
     {

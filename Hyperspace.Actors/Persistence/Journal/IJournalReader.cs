@@ -20,7 +20,7 @@ internal interface IJournalReader : IDisposable
     IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue);
 
     /// <summary>Returns the persistence ids that start with <paramref name="prefix"/>, ordered by their first event, newest first.</summary>
-    IReadOnlyList<string> Newest(string prefix, int limit);
+    IReadOnlyList<string> GetNewestPersistenceIds(string prefix, int limit);
 
     /// <summary>Returns the event at the given position, or null if there is none.</summary>
     JournalRow? Find(long ordering);

@@ -33,11 +33,11 @@ internal sealed class JournalFormat
 
     /// <summary>Returns the manifest of a record.</summary>
     /// <exception cref="ArgumentException">The record's type is not mapped.</exception>
-    public string ManifestOf(object record) => WriterOf(record).Manifest;
+    public string GetManifest(object record) => GetWriter(record).Manifest;
 
     /// <summary>Serializes a record to protobuf bytes.</summary>
     /// <exception cref="ArgumentException">The record's type is not mapped.</exception>
-    public byte[] ToBytes(object record) => WriterOf(record).Write(record);
+    public byte[] ToBytes(object record) => GetWriter(record).Write(record);
 
     /// <summary>Deserializes a record from its manifest and bytes.</summary>
     /// <exception cref="ArgumentException">The manifest is unknown because a newer version wrote the record.</exception>
@@ -51,7 +51,7 @@ internal sealed class JournalFormat
                 nameof(manifest)
             );
 
-    private (string Manifest, Func<object, byte[]> Write) WriterOf(object record) =>
+    private (string Manifest, Func<object, byte[]> Write) GetWriter(object record) =>
         _writers.TryGetValue(record.GetType(), out var writer)
             ? writer
             : throw new ArgumentException($"{record.GetType()} is not mapped in this journal format. Add a mapping to the primitive's JournalFormat.", nameof(record));
@@ -62,7 +62,7 @@ internal sealed class JournalSerializer(ExtendedActorSystem system, int identifi
 {
     public override int Identifier => identifier;
 
-    public override string Manifest(object o) => format.ManifestOf(o);
+    public override string Manifest(object o) => format.GetManifest(o);
 
     public override byte[] ToBinary(object obj) => format.ToBytes(obj);
 

@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Persistence.Journal;
 /// <summary>A serialized event or snapshot as stored in a database: the bytes, the manifest and the serializer id.</summary>
 internal readonly record struct JournalPayload(byte[] Bytes, string Manifest, int SerializerId)
 {
-    public static JournalPayload Of(Serialization serialization, object value)
+    public static JournalPayload Serialize(Serialization serialization, object value)
     {
         var serializer = serialization.FindSerializerFor(value);
         return new JournalPayload(serializer.ToBinary(value), Serialization.ManifestFor(serializer, value), serializer.Identifier);

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>The storage behind an actor system's journals: one store for each of the <see cref="Journals"/>, shared with that journal's snapshots.</summary>
 /// <typeparam name="TStore">The type of the store.</typeparam>
-internal sealed class JournalStores<TStore>(TStore payments, TStore rest) : Setup
+internal sealed class JournalStores<TStore>(TStore payments, TStore defaultStore) : Setup
     where TStore : class, IDisposable
 {
     // The configuration key that identifies a plugin instance.
@@ -22,7 +22,7 @@ internal sealed class JournalStores<TStore>(TStore payments, TStore rest) : Setu
     public int MaxFailures { get; init; } = 10;
 
     /// <summary>Returns the store for the plugin with the given configuration.</summary>
-    public static TStore Of(ActorSystem system, Config plugin) => system.Settings.Setup.Get<JournalStores<TStore>>().Value.Store(plugin.GetString(PluginId));
+    public static TStore For(ActorSystem system, Config plugin) => system.Settings.Setup.Get<JournalStores<TStore>>().Value.GetStore(plugin.GetString(PluginId));
 
     /// <summary>Registers the journal and snapshot plugins. The stores are disposed after the actor system terminates.</summary>
     public AkkaConfigurationBuilder AddTo<TJournal, TSnapshots>(AkkaConfigurationBuilder builder)
@@ -30,19 +30,19 @@ internal sealed class JournalStores<TStore>(TStore payments, TStore rest) : Setu
         where TSnapshots : SnapshotStore =>
         builder
             .AddSetup(this)
-            .AddHocon(Settings<TJournal, TSnapshots>(), HoconAddMode.Prepend)
+            .AddHocon(CreateConfig<TJournal, TSnapshots>(), HoconAddMode.Prepend)
             .AddStartup(
                 (system, _) =>
                     system.CloseAfterTermination(() =>
                     {
                         payments.Dispose();
-                        rest.Dispose();
+                        defaultStore.Dispose();
                     })
             );
 
-    private TStore Store(string pluginId) => pluginId is Journals.Payments or Journals.PaymentsSnapshots ? payments : rest;
+    private TStore GetStore(string pluginId) => pluginId is Journals.Payments or Journals.PaymentsSnapshots ? payments : defaultStore;
 
-    private Config Settings<TJournal, TSnapshots>() =>
+    private Config CreateConfig<TJournal, TSnapshots>() =>
         ConfigurationFactory.ParseString(
             $$"""
             akka.persistence {
@@ -51,15 +51,15 @@ internal sealed class JournalStores<TStore>(TStore payments, TStore rest) : Setu
               journal.auto-start-journals = ["{{Journals.Default}}", "{{Journals.Payments}}"]
               snapshot-store.auto-start-snapshot-stores = ["{{Journals.DefaultSnapshots}}", "{{Journals.PaymentsSnapshots}}"]
             }
-            {{Plugin<TJournal>(Journals.Default)}}
-            {{Plugin<TJournal>(Journals.Payments)}}
-            {{Plugin<TSnapshots>(Journals.DefaultSnapshots)}}
-            {{Plugin<TSnapshots>(Journals.PaymentsSnapshots)}}
+            {{CreatePluginConfig<TJournal>(Journals.Default)}}
+            {{CreatePluginConfig<TJournal>(Journals.Payments)}}
+            {{CreatePluginConfig<TSnapshots>(Journals.DefaultSnapshots)}}
+            {{CreatePluginConfig<TSnapshots>(Journals.PaymentsSnapshots)}}
             """
         );
 
     // The call timeout is long because a timed-out write could still commit after its caller received a refusal.
-    private string Plugin<T>(string id) =>
+    private string CreatePluginConfig<T>(string id) =>
         $$"""
             {{id}} {
               class = "{{typeof(T).FullName}}, {{typeof(T).Assembly.GetName().Name}}"

@@ -21,7 +21,7 @@ public static class Journals
     public const string PaymentsSnapshots = "akka.persistence.snapshot-store.payments";
 
     /// <summary>Returns the plugin id of the snapshot store that belongs to a journal.</summary>
-    public static string SnapshotsOf(string journal) => journal == Payments ? PaymentsSnapshots : DefaultSnapshots;
+    public static string GetSnapshotPluginId(string journal) => journal == Payments ? PaymentsSnapshots : DefaultSnapshots;
 }
 
 /// <summary>Refusals for journal failures that several actors share.</summary>

@@ -8,14 +8,14 @@ namespace Hyperspace.Actors.Persistence.Journal;
 /// A payments journal event with attached outcomes of paid calls. The outcomes are written in the same commit as the event but are not serialized as part of
 /// it.
 /// </summary>
-internal interface IBringsOutcomes
+internal interface IHasPaidOutcomes
 {
     /// <summary>The outcomes to store.</summary>
     IEnumerable<PaidOutcome> Outcomes { get; }
 }
 
 /// <summary>The base type of events that complete a paid call.</summary>
-internal abstract record CallEnded : IBringsOutcomes
+internal abstract record CallEnded : IHasPaidOutcomes
 {
     /// <summary>The outcome of the call, or null if there is nothing to store or the event was recovered from the journal.</summary>
     public PaidOutcome? Outcome { get; init; }
@@ -30,19 +30,19 @@ internal abstract record CallEnded : IBringsOutcomes
 internal static class OutcomeLimits
 {
     /// <summary>The size, in bytes, above which an outcome counts as large.</summary>
-    public const int LargeBytes = 256 * 1024;
+    public const int LargeThresholdBytes = 256 * 1024;
 
     /// <summary>The maximum total size of all outcomes that are not large, in bytes. The oldest are evicted first.</summary>
-    public const int TotalBytes = 32 * 1024 * 1024;
+    public const int MaxTotalBytes = 32 * 1024 * 1024;
 
     /// <summary>The maximum total size of all large outcomes, in bytes.</summary>
-    public const int TotalLargeBytes = 64 * 1024 * 1024;
+    public const int MaxTotalLargeBytes = 64 * 1024 * 1024;
 
     /// <summary>The time for which an outcome is stored. A caller that lost a response is expected to retry well within this time.</summary>
-    public static readonly TimeSpan Lifetime = TimeSpan.FromDays(1);
+    public static readonly TimeSpan Retention = TimeSpan.FromDays(1);
 
     /// <summary>The overhead added to the size of each outcome, which bounds the number of very small outcomes.</summary>
-    internal const int RowBytes = 256;
+    internal const int RowOverheadBytes = 256;
 }
 
 /// <summary>Reads the stored outcomes of paid calls from the payments journal. Outcomes of calls that this process served are also cached in memory.</summary>
@@ -50,7 +50,7 @@ internal static class OutcomeLimits
 internal sealed class PaidOutcomes(Func<string, string, Task<byte[]?>> find) : Setup
 {
     /// <summary>Returns the outcome reader for an actor system's journal.</summary>
-    public static PaidOutcomes Of(ActorSystem system) => system.Settings.Setup.Get<PaidOutcomes>().Value;
+    public static PaidOutcomes For(ActorSystem system) => system.Settings.Setup.Get<PaidOutcomes>().Value;
 
     /// <summary>Returns the stored outcome of a request, or null if there is none.</summary>
     public Task<byte[]?> FindAsync(string caller, string requestId) => find(caller, requestId);

@@ -8,9 +8,9 @@ namespace Hyperspace.Actors.Persistence.Postgres;
 internal static class PostgresConnection
 {
     /// <summary>The application name of a cluster member's journal connections.</summary>
-    public const string Member = "hyperspace member";
+    public const string MemberApplicationName = "hyperspace member";
 
-    private const int MaxPooled = 20;
+    private const int MaxPoolSize = 20;
 
     /// <summary>
     /// Builds the Npgsql connection string. TCP keep-alives let the server detect a lost machine within 11 s and release its locks. Connections with the same
@@ -18,9 +18,9 @@ internal static class PostgresConnection
     /// </summary>
     /// <param name="url">The URL of the database.</param>
     /// <param name="isPooled">Whether to use the connection pool. Pass false for a connection that holds a lock, so that closing it ends the session.</param>
-    /// <param name="seconds">The connection timeout, in seconds.</param>
-    /// <param name="name">The application name that the server shows for the connection.</param>
-    public static string Text(DatabaseUrl url, bool isPooled = true, int seconds = 5, string name = "hyperspace")
+    /// <param name="timeoutSeconds">The connection timeout, in seconds.</param>
+    /// <param name="applicationName">The application name that the server shows for the connection.</param>
+    public static string BuildConnectionString(DatabaseUrl url, bool isPooled = true, int timeoutSeconds = 5, string applicationName = "hyperspace")
     {
         var settings = new NpgsqlConnectionStringBuilder
         {
@@ -30,8 +30,8 @@ internal static class PostgresConnection
             Username = url.User ?? Environment.UserName,
             Password = url.Password,
             RootCertificate = url.SslRootCertificate,
-            ApplicationName = name,
-            Timeout = seconds,
+            ApplicationName = applicationName,
+            Timeout = timeoutSeconds,
             CommandTimeout = 15,
             Pooling = isPooled,
             Options = "-c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3",
@@ -39,7 +39,7 @@ internal static class PostgresConnection
         if (isPooled)
         {
             // No statement leaves session state that affects the next one, so skip the reset.
-            (settings.MaxPoolSize, settings.NoResetOnClose, settings.MaxAutoPrepare, settings.AutoPrepareMinUsages) = (MaxPooled, true, 30, 2);
+            (settings.MaxPoolSize, settings.NoResetOnClose, settings.MaxAutoPrepare, settings.AutoPrepareMinUsages) = (MaxPoolSize, true, 30, 2);
         }
 
         if (url.SslMode is { } mode)
@@ -52,9 +52,9 @@ internal static class PostgresConnection
 
     /// <summary>Opens a connection.</summary>
     /// <exception cref="NpgsqlException">The database is unreachable or rejected the login.</exception>
-    public static async Task<NpgsqlConnection> OpenAsync(string text, CancellationToken cancellationToken = default)
+    public static async Task<NpgsqlConnection> OpenAsync(string connectionString, CancellationToken cancellationToken = default)
     {
-        var connection = new NpgsqlConnection(text);
+        var connection = new NpgsqlConnection(connectionString);
         try
         {
             await connection.OpenAsync(cancellationToken).ConfigureAwait(false);
@@ -71,7 +71,7 @@ internal static class PostgresConnection
     /// <exception cref="NpgsqlException">The database is unreachable or rejected the login.</exception>
     public static NpgsqlConnection Open(DatabaseUrl url)
     {
-        var connection = new NpgsqlConnection(Text(url));
+        var connection = new NpgsqlConnection(BuildConnectionString(url));
         try
         {
             connection.Open();
@@ -102,9 +102,9 @@ internal static class PostgresConnection
         {
             // Connection errors, insufficient resources (such as connections after a restart), a server that is stopping, has crashed or is starting, and a
             // read-only replica that is about to be promoted.
-            PostgresException refused => refused.SqlState.StartsWith("08", StringComparison.Ordinal)
-                || refused.SqlState.StartsWith("53", StringComparison.Ordinal)
-                || refused.SqlState
+            PostgresException error => error.SqlState.StartsWith("08", StringComparison.Ordinal)
+                || error.SqlState.StartsWith("53", StringComparison.Ordinal)
+                || error.SqlState
                     is PostgresErrorCodes.AdminShutdown
                         or PostgresErrorCodes.CrashShutdown
                         or PostgresErrorCodes.CannotConnectNow
@@ -114,27 +114,27 @@ internal static class PostgresConnection
         };
 
     /// <summary>Converts an exception to a <see cref="DatabaseException"/> whose message gives an operator the cause and the remedy.</summary>
-    public static DatabaseException Explain(DatabaseUrl url, Exception e) =>
+    public static DatabaseException ToDatabaseException(DatabaseUrl url, Exception e) =>
         new(
             e switch
             {
-                PostgresException { SqlState: PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification } refused =>
-                    $"Authentication to the database {url} failed: {refused.MessageText}. Check the user and password in --database.",
-                PostgresException { SqlState: PostgresErrorCodes.InvalidCatalogName } refused =>
-                    $"The database {url} does not exist: {refused.MessageText}. Create it with 'createdb', or pass a different database to --database.",
-                PostgresException { SqlState: PostgresErrorCodes.InsufficientPrivilege } refused =>
-                    $"The database user is not allowed to create tables in {url}: {refused.MessageText}. Make the user the owner of the database.",
+                PostgresException { SqlState: PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification } error =>
+                    $"Authentication to the database {url} failed: {error.MessageText}. Check the user and password in --database.",
+                PostgresException { SqlState: PostgresErrorCodes.InvalidCatalogName } error =>
+                    $"The database {url} does not exist: {error.MessageText}. Create it with 'createdb', or pass a different database to --database.",
+                PostgresException { SqlState: PostgresErrorCodes.InsufficientPrivilege } error =>
+                    $"The database user is not allowed to create tables in {url}: {error.MessageText}. Make the user the owner of the database.",
                 PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable } =>
                     $"The schema upgrade of {url} timed out after one minute because another program, such as pg_dump, is reading the tables. "
                         + $"Restart this process when that program has finished. The peer's other processes keep running.",
-                PostgresException refused => $"The database {url} returned an error: {refused.MessageText} ({refused.SqlState}).",
-                _ => $"Cannot connect to the database {url}: {Innermost(e)} Check that the server is running and that the host and port in --database "
+                PostgresException error => $"The database {url} returned an error: {error.MessageText} ({error.SqlState}).",
+                _ => $"Cannot connect to the database {url}: {GetInnermostMessage(e)} Check that the server is running and that the host and port in --database "
                     + $"are correct.",
             },
             e
         );
 
-    private static string Innermost(Exception e)
+    private static string GetInnermostMessage(Exception e)
     {
         while (e.InnerException is { } inner)
         {

@@ -16,7 +16,7 @@ internal sealed class PostgresJournal : AsyncWriteJournal
     private const int PageSize = 500;
     private readonly PostgresStore _store;
     private readonly Serialization _serialization = Context.System.Serialization;
-    private readonly UnwrittenJournals _unwritten = UnwrittenJournals.Of(Context.System);
+    private readonly NewPersistenceIds _unwritten = NewPersistenceIds.For(Context.System);
     private readonly string _highest;
     private readonly string _replay;
     private readonly string _insert;
@@ -26,8 +26,8 @@ internal sealed class PostgresJournal : AsyncWriteJournal
 
     public PostgresJournal(Config config)
     {
-        _store = JournalStores<PostgresStore>.Of(Context.System, config);
-        var events = PostgresSchema.EventsOf(_store.Journal);
+        _store = JournalStores<PostgresStore>.For(Context.System, config);
+        var events = PostgresSchema.GetJournalTable(_store.Journal);
         _highest = $"SELECT max(sequence_number) FROM {events} WHERE persistence_id = $1";
         _replay = $"""
             SELECT sequence_number, message, manifest, identifier, writer_uuid, created FROM {events}
@@ -51,7 +51,7 @@ internal sealed class PostgresJournal : AsyncWriteJournal
     }
 
     public override async Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
-        _unwritten.Take(persistenceId)
+        _unwritten.TryRemove(persistenceId)
             ? 0
             : await _store.ReadAsync(async open =>
             {
@@ -84,11 +84,11 @@ internal sealed class PostgresJournal : AsyncWriteJournal
 
     protected override async Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {
-        var (writes, now) = (JournalWrites.Of(_serialization, messages), DateTime.UtcNow);
+        var (writes, now) = (JournalWriteBatch.Serialize(_serialization, messages), DateTime.UtcNow);
         await _store
             .WriteAsync([
                 .. writes.Events.Select(write => Insert(write.Event, write.Payload, now.Ticks)),
-                .. writes.Outcomes.SelectMany(outcome => PostgresOutcomes.Keep(outcome, now)),
+                .. writes.Outcomes.SelectMany(outcome => PostgresOutcomes.CreateWrites(outcome, now)),
             ])
             .ConfigureAwait(false);
         return writes.Results;

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Persistence.Postgres;
 internal sealed class PostgresJournalReader(string connection, string journal) : IJournalReader
 {
     private const string Columns = "ordering, persistence_id, sequence_number, created, identifier, manifest, message";
-    private readonly string _events = PostgresSchema.EventsOf(journal);
+    private readonly string _events = PostgresSchema.GetJournalTable(journal);
 
     // Gaps up to this position are permanent.
     private long _final;
@@ -27,7 +27,7 @@ internal sealed class PostgresJournalReader(string connection, string journal) :
         return rows;
     }
 
-    public IReadOnlyList<string> Newest(string prefix, int limit) =>
+    public IReadOnlyList<string> GetNewestPersistenceIds(string prefix, int limit) =>
         Query(
             $"SELECT persistence_id FROM {_events} WHERE sequence_number = 1 AND starts_with(persistence_id, $1) ORDER BY ordering DESC LIMIT $2",
             row => row.GetString(0),
@@ -51,7 +51,7 @@ internal sealed class PostgresJournalReader(string connection, string journal) :
         using var open = new NpgsqlConnection(connection);
         open.Open();
         using var transaction = open.BeginTransaction();
-        using var wait = open.Command($"SET LOCAL lock_timeout = '2s'; SELECT pg_advisory_xact_lock({PostgresSchema.TermLock})");
+        using var wait = open.Command($"SET LOCAL lock_timeout = '2s'; SELECT pg_advisory_xact_lock({PostgresSchema.FencingLockId})");
         wait.ExecuteNonQuery();
         using var highest = open.Command($"SELECT coalesce(max(ordering), 0) FROM {_events}");
         return (long)highest.ExecuteScalar()!;

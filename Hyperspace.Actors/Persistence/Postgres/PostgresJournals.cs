@@ -12,21 +12,21 @@ internal static class PostgresJournals
 {
     public static AkkaConfigurationBuilder WithPostgresJournals(this AkkaConfigurationBuilder builder, DatabaseOptions database, bool isMember)
     {
-        var connection = isMember ? PostgresConnection.Text(database.Url, name: PostgresConnection.Member) : PostgresConnection.Text(database.Url);
+        var connection = isMember ? PostgresConnection.BuildConnectionString(database.Url, applicationName: PostgresConnection.MemberApplicationName) : PostgresConnection.BuildConnectionString(database.Url);
         var payments = new PostgresStore(connection, database.Term, Journals.Payments);
         var stores = new JournalStores<PostgresStore>(payments, new PostgresStore(connection, database.Term, Journals.Default));
-        return stores.AddTo<PostgresJournal, PostgresSnapshots>(builder).AddSetup(PostgresOutcomes.Of(payments));
+        return stores.AddTo<PostgresJournal, PostgresSnapshots>(builder).AddSetup(PostgresOutcomes.CreateReader(payments));
     }
 
     /// <summary>Creates a reader for a journal.</summary>
-    public static IJournalReader Read(DatabaseOptions database, string journal) => new PostgresJournalReader(PostgresConnection.Text(database.Url), journal);
+    public static IJournalReader Read(DatabaseOptions database, string journal) => new PostgresJournalReader(PostgresConnection.BuildConnectionString(database.Url), journal);
 
     /// <summary>Returns the reason why the database cannot be written right now, or null if it is writable.</summary>
     public static string? WhyNotWritable(DatabaseOptions database)
     {
         try
         {
-            using var open = new NpgsqlConnection(PostgresConnection.Text(database.Url, seconds: 1));
+            using var open = new NpgsqlConnection(PostgresConnection.BuildConnectionString(database.Url, timeoutSeconds: 1));
             open.Open();
             using var look = open.Command("SELECT hyperspace.hold_term($1, false)", database.Term);
             look.ExecuteNonQuery();
@@ -34,7 +34,7 @@ internal static class PostgresJournals
         }
         catch (NpgsqlException e)
         {
-            return PostgresConnection.Explain(database.Url, e).Message;
+            return PostgresConnection.ToDatabaseException(database.Url, e).Message;
         }
     }
 }

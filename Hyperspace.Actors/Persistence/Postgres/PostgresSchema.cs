@@ -28,22 +28,22 @@ internal static class PostgresSchema
         """;
 
     /// <summary>The id of the advisory lock that the leader holds on a dedicated connection.</summary>
-    public const long PeerLock = 0x6879_7065_7201;
+    public const long LeaderLockId = 0x6879_7065_7201;
 
     /// <summary>
     /// The id of the advisory lock that every write holds in shared mode. A new leader takes it exclusively to wait for writes from earlier terms. A reader
     /// takes it exclusively to wait until a gap in a journal is permanent.
     /// </summary>
-    public const long TermLock = 0x6879_7065_7202;
+    public const long FencingLockId = 0x6879_7065_7202;
 
     /// <summary>The SQLSTATE code of a write that was fenced off because it belongs to an earlier term.</summary>
-    public const string TakenOver = "HS001";
+    public const string FencedErrorCode = "HS001";
 
-    private const int Attempts = 12;
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
+    private const int MaxAttempts = 12;
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
 
     // Serializes schema changes, because two processes may start concurrently.
-    private const long SchemaLock = 0x6879_7065_7203;
+    private const long SchemaLockId = 0x6879_7065_7203;
 
     private static readonly string Tables = $"""
         CREATE SCHEMA IF NOT EXISTS hyperspace;
@@ -70,17 +70,17 @@ internal static class PostgresSchema
             content bytea NOT NULL,
             PRIMARY KEY (name, place)
         );
-        {Journal("")}
-        {Journal("payments_")}
+        {GetJournalSchema("")}
+        {GetJournalSchema("payments_")}
         CREATE FUNCTION hyperspace.hold_term(mine bigint, alone boolean) RETURNS void LANGUAGE plpgsql AS $$
         BEGIN
             IF alone THEN
-                PERFORM pg_advisory_xact_lock({TermLock});
+                PERFORM pg_advisory_xact_lock({FencingLockId});
             ELSE
-                PERFORM pg_advisory_xact_lock_shared({TermLock});
+                PERFORM pg_advisory_xact_lock_shared({FencingLockId});
             END IF;
             IF NOT EXISTS (SELECT FROM hyperspace.peer WHERE term = mine) THEN
-                RAISE EXCEPTION 'another process runs this peer now' USING ERRCODE = '{TakenOver}';
+                RAISE EXCEPTION 'another process runs this peer now' USING ERRCODE = '{FencedErrorCode}';
             END IF;
         END $$;
         """;
@@ -113,10 +113,10 @@ internal static class PostgresSchema
         """;
 
     /// <summary>Returns the name of a journal's event table.</summary>
-    public static string EventsOf(string journal) => $"hyperspace.{Prefix(journal)}journal";
+    public static string GetJournalTable(string journal) => $"hyperspace.{GetTablePrefix(journal)}journal";
 
     /// <summary>Returns the name of a journal's snapshot table.</summary>
-    public static string SnapshotsOf(string journal) => $"hyperspace.{Prefix(journal)}snapshot";
+    public static string GetSnapshotTable(string journal) => $"hyperspace.{GetTablePrefix(journal)}snapshot";
 
     /// <summary>
     /// Creates missing tables and applies this version's schema changes. Retries for a limited time while other sessions are reading the tables.
@@ -124,27 +124,27 @@ internal static class PostgresSchema
     /// <exception cref="PostgresException">
     /// The tables stayed locked for too long (<see cref="PostgresErrorCodes.LockNotAvailable"/>), or the user lacks permission.
     /// </exception>
-    public static async Task MakeAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task MigrateAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                await MakeAsync(connection, cancellationToken).ConfigureAwait(false);
+                await MigrateAsync(connection, cancellationToken).ConfigureAwait(false);
                 return;
             }
-            catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.LockNotAvailable && attempt < Attempts)
+            catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.LockNotAvailable && attempt < MaxAttempts)
             {
                 // Let the other processes write their heartbeats.
-                await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, time, cancellationToken).ConfigureAwait(false);
             }
         }
     }
 
-    private static async Task MakeAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    private static async Task MigrateAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
-        await using var wait = connection.Command($"SELECT pg_advisory_xact_lock({SchemaLock})");
+        await using var wait = connection.Command($"SELECT pg_advisory_xact_lock({SchemaLockId})");
         await wait.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
         foreach (
             var (table, column, statements) in ((string, string, string)[])
@@ -160,24 +160,24 @@ internal static class PostgresSchema
                 ]
         )
         {
-            await using var look = connection.Command(
+            await using var check = connection.Command(
                 "SELECT NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass($1) AND attname = $2 AND NOT attisdropped)",
                 table,
                 column
             );
-            if ((bool)(await look.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!)
+            if ((bool)(await check.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!)
             {
-                await using var make = connection.Command(statements);
-                await make.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+                await using var migrate = connection.Command(statements);
+                await migrate.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
             }
         }
 
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    private static string Prefix(string journal) => journal == Journals.Payments ? "payments_" : "";
+    private static string GetTablePrefix(string journal) => journal == Journals.Payments ? "payments_" : "";
 
-    private static string Journal(string prefix) =>
+    private static string GetJournalSchema(string prefix) =>
         $"""
             CREATE TABLE hyperspace.{prefix}journal (
                 ordering bigint GENERATED BY DEFAULT AS IDENTITY PRIMARY KEY,

@@ -16,8 +16,8 @@ internal sealed class PostgresSnapshots : SnapshotStore
 
     public PostgresSnapshots(Config config)
     {
-        _store = JournalStores<PostgresStore>.Of(Context.System, config);
-        _table = PostgresSchema.SnapshotsOf(_store.Journal);
+        _store = JournalStores<PostgresStore>.For(Context.System, config);
+        _table = PostgresSchema.GetSnapshotTable(_store.Journal);
     }
 
     protected override Task<SelectedSnapshot?> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
@@ -38,7 +38,7 @@ internal sealed class PostgresSnapshots : SnapshotStore
 
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
-        var payload = JournalPayload.Of(_serialization, snapshot);
+        var payload = JournalPayload.Serialize(_serialization, snapshot);
         return WriteAsync(
             $"""
             INSERT INTO {_table} (persistence_id, sequence_number, created, snapshot, manifest, serializer_id) VALUES ($1, $2, $3, $4, $5, $6)

@@ -17,11 +17,11 @@ internal sealed record SharedStore(string FileName, Func<string, SqliteConnectio
     public const string Format = "rows:1";
 
     /// <summary>Configures a connection to maintain derived data, such as a full-text index, while rows from the database are applied.</summary>
-    public Action<SqliteConnection> KeepIndexes { get; init; } = _ => { };
+    public Action<SqliteConnection> MaintainIndexes { get; init; } = _ => { };
 
     /// <summary>Returns a factory that starts writing this store to the peer's database, or null if the peer has no database.</summary>
     /// <param name="options">The peer's options, including this process's term.</param>
     /// <param name="log">The logger for write failures.</param>
-    public Func<RowWriter>? WriterFor(PeerOptions options, ILoggingAdapter log) =>
-        options.Database is { } database ? () => RowWriter.Begin(database, this, options.DataDirectory, warning => log.Warning("{0}", warning)) : null;
+    public Func<StoreOutboxWriter>? GetWriterFactory(PeerOptions options, ILoggingAdapter log) =>
+        options.Database is { } database ? () => StoreOutboxWriter.Start(database, this, options.DataDirectory, warning => log.Warning("{0}", warning)) : null;
 }

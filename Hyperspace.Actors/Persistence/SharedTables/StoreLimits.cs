@@ -7,17 +7,17 @@ internal static class StoreLimits
     /// The maximum number of outbox entries during a database outage. Above this limit the outbox is cleared, and all rows are rewritten when the database is
     /// available again.
     /// </summary>
-    public const int OutboxEntries = 1_000_000;
+    public const int MaxOutboxEntries = 1_000_000;
 
     /// <summary>The maximum number of rows per statement, so that a large store is never held in memory.</summary>
-    public const int RowsTogether = 1_000;
+    public const int MaxBatchRows = 1_000;
 
     /// <summary>The maximum total size of the rows in one statement, in bytes. The last row may exceed the limit.</summary>
-    public const int BytesTogether = 4 << 20;
+    public const int MaxBatchBytes = 4 << 20;
 
     /// <summary>The maximum number of rows that are reverted individually in the mirror of a killed process. With more rows, the mirror is rebuilt.</summary>
-    public const int UndoneRows = 10_000;
+    public const int MaxRevertedRows = 10_000;
 
     /// <summary>The time for which the keys of deleted rows are retained. A process that was offline for longer may have to read all rows again.</summary>
-    public static readonly TimeSpan DeletionsKept = TimeSpan.FromHours(1);
+    public static readonly TimeSpan TombstoneRetention = TimeSpan.FromHours(1);
 }

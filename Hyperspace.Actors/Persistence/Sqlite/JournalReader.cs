@@ -15,10 +15,10 @@ internal sealed class JournalReader : IJournalReader
     private bool _hasTable;
 
     /// <summary>Opens an existing journal file for reading.</summary>
-    public JournalReader(string path) => _connection = SqliteFile.OpenToRead(path);
+    public JournalReader(string path) => _connection = SqliteFile.OpenReadOnly(path);
 
     /// <summary>Opens the payments journal of a data directory for reading.</summary>
-    public static JournalReader Payments(string dataDirectory) => new(Path.Combine(dataDirectory, SqliteJournals.PaymentsFile));
+    public static JournalReader OpenPayments(string dataDirectory) => new(Path.Combine(dataDirectory, SqliteJournals.PaymentsFile));
 
     public IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue)
     {
@@ -27,10 +27,10 @@ internal sealed class JournalReader : IJournalReader
         command.Parameters.AddWithValue("$after", ordering);
         command.Parameters.AddWithValue("$last", last);
         command.Parameters.AddWithValue("$limit", limit);
-        return Rows(command);
+        return ReadRows(command);
     }
 
-    public IReadOnlyList<string> Newest(string prefix, int limit)
+    public IReadOnlyList<string> GetNewestPersistenceIds(string prefix, int limit)
     {
         if (!HasTable())
         {
@@ -62,12 +62,12 @@ internal sealed class JournalReader : IJournalReader
         using var command = _connection.CreateCommand();
         command.CommandText = $"SELECT {Columns} FROM journal WHERE ordering = $ordering";
         command.Parameters.AddWithValue("$ordering", ordering);
-        return Rows(command) is [var row] ? row : null;
+        return ReadRows(command) is [var row] ? row : null;
     }
 
     public void Dispose() => _connection.Dispose();
 
-    private List<JournalRow> Rows(SqliteCommand command)
+    private List<JournalRow> ReadRows(SqliteCommand command)
     {
         var rows = new List<JournalRow>();
         if (!HasTable())

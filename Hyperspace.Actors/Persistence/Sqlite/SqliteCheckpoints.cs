@@ -10,21 +10,21 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 internal sealed class SqliteCheckpoints(Func<SqliteStatements> open) : IDisposable
 {
     /// <summary>The number of commits between two checkpoints. This is about 1,000 pages, which is SQLite's default.</summary>
-    public const int Commits = 512;
+    public const int CommitsPerCheckpoint = 512;
 
     /// <summary>
     /// The pragma for the writer's connection. The log resets only after it is fully checkpointed, which never happens under continuous writes, so the writer
     /// checkpoints the remainder itself at 16 MiB.
     /// </summary>
-    public const string OfWriter = "PRAGMA wal_autocheckpoint=4096";
+    public const string WriterPragma = "PRAGMA wal_autocheckpoint=4096";
 
     private Task _running = Task.CompletedTask;
     private int _commits;
 
     /// <summary>Counts a commit and starts a checkpoint if one is due.</summary>
-    public void Committed()
+    public void RecordCommit()
     {
-        if (++_commits >= Commits && _running.IsCompleted)
+        if (++_commits >= CommitsPerCheckpoint && _running.IsCompleted)
         {
             _commits = 0;
 

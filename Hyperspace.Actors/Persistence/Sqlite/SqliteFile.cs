@@ -11,29 +11,29 @@ internal static class SqliteFile
     /// <summary>Opens or creates a file that only its owner can read. A power failure may lose the latest commits but does not corrupt the file.</summary>
     /// <param name="path">The path of the file, or <see cref="InMemory"/>.</param>
     /// <param name="schema">The SQL that creates any missing tables.</param>
-    /// <exception cref="SqliteException">The file cannot be opened. Use <see cref="IsDamage"/> to detect corruption.</exception>
+    /// <exception cref="SqliteException">The file cannot be opened. Use <see cref="IsCorruption"/> to detect corruption.</exception>
     public static SqliteConnection Open(string path, string schema = "")
     {
         if (path != InMemory)
         {
-            SqliteJournals.KeepPrivate(path);
+            SqliteJournals.RestrictToOwner(path);
         }
 
-        return Connect(path, SqliteOpenMode.ReadWriteCreate, $"{SqliteJournals.WaitForLocks}; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; {schema}");
+        return Connect(path, SqliteOpenMode.ReadWriteCreate, $"{SqliteJournals.BusyTimeoutPragma}; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; {schema}");
     }
 
     /// <summary>Opens an existing file for reading concurrently with its writer.</summary>
-    public static SqliteConnection OpenToRead(string path) => Connect(path, SqliteOpenMode.ReadOnly, SqliteJournals.WaitForLocks);
+    public static SqliteConnection OpenReadOnly(string path) => Connect(path, SqliteOpenMode.ReadOnly, SqliteJournals.BusyTimeoutPragma);
 
     /// <summary>Returns whether an exception indicates that the file is corrupt or is not a database.</summary>
-    public static bool IsDamage(SqliteException e) => e.SqliteErrorCode is 11 or 26;
+    public static bool IsCorruption(SqliteException e) => e.SqliteErrorCode is 11 or 26;
 
     /// <summary>Deletes a database file and its <c>-wal</c> and <c>-shm</c> files, if they exist. The file must not be open.</summary>
     public static void Delete(string path)
     {
-        foreach (var ending in (ReadOnlySpan<string>)["", "-wal", "-shm"])
+        foreach (var suffix in (ReadOnlySpan<string>)["", "-wal", "-shm"])
         {
-            File.Delete(path + ending);
+            File.Delete(path + suffix);
         }
     }
 
@@ -80,7 +80,7 @@ internal static class SqliteFile
             DataSource = path,
             Mode = mode,
             Pooling = false,
-            DefaultTimeout = SqliteJournals.LockSeconds,
+            DefaultTimeout = SqliteJournals.LockTimeoutSeconds,
         };
         var connection = new SqliteConnection(settings.ToString());
         try

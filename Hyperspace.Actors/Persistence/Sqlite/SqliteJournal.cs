@@ -40,27 +40,27 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
         VALUES ($0, 0, $1, $2, $3, $4, $5, $6)
         """;
 
-    private const string Highest = "SELECT max(sequence_number) FROM journal WHERE persistence_id = $0";
+    private const string SelectHighestSequenceNr = "SELECT max(sequence_number) FROM journal WHERE persistence_id = $0";
 
     private const string Replay = """
         SELECT sequence_number, message, manifest, identifier, writer_uuid, created FROM journal
         WHERE persistence_id = $0 AND sequence_number BETWEEN $1 AND $2 AND deleted = 0 ORDER BY sequence_number LIMIT $3
         """;
 
-    private const string Mark = "UPDATE journal SET deleted = 1 WHERE persistence_id = $0 AND sequence_number <= $1";
+    private const string MarkDeleted = "UPDATE journal SET deleted = 1 WHERE persistence_id = $0 AND sequence_number <= $1";
 
     private const string Delete = """
         DELETE FROM journal WHERE persistence_id = $0 AND deleted = 1
         AND sequence_number < (SELECT max(sequence_number) FROM journal WHERE persistence_id = $0 AND deleted = 1)
         """;
 
-    private readonly SqliteStore _file = JournalStores<SqliteStore>.Of(Context.System, config);
+    private readonly SqliteStore _file = JournalStores<SqliteStore>.For(Context.System, config);
     private readonly Serialization _serialization = Context.System.Serialization;
     private readonly ActorCell _cell = (ActorCell)Context;
-    private readonly UnwrittenJournals _unwritten = UnwrittenJournals.Of(Context.System);
+    private readonly NewPersistenceIds _unwritten = NewPersistenceIds.For(Context.System);
 
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
-        _unwritten.Take(persistenceId) ? Task.FromResult(0L) : _file.ReadAsync(file => file.Scalar(Highest, persistenceId) as long? ?? 0);
+        _unwritten.TryRemove(persistenceId) ? Task.FromResult(0L) : _file.ReadAsync(file => file.Scalar(SelectHighestSequenceNr, persistenceId) as long? ?? 0);
 
     public override Task ReplayMessagesAsync(
         IActorContext context,
@@ -91,7 +91,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 
     protected override async Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {
-        var writes = JournalWrites.Of(_serialization, messages);
+        var writes = JournalWriteBatch.Serialize(_serialization, messages);
         var now = DateTime.UtcNow;
         await _file
             .WriteAsync(
@@ -104,10 +104,10 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 
                     foreach (var outcome in writes.Outcomes)
                     {
-                        SqliteOutcomes.Keep(file, outcome, now);
+                        SqliteOutcomes.Save(file, outcome, now);
                     }
                 },
-                isAlone: _cell.NumberOfMessages == 0
+                isOnlyWrite: _cell.NumberOfMessages == 0
             )
             .ConfigureAwait(false);
         return writes.Results;
@@ -116,7 +116,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
         _file.WriteAsync(file =>
         {
-            file.Execute(Mark, persistenceId, toSequenceNr);
+            file.Execute(MarkDeleted, persistenceId, toSequenceNr);
             file.Execute(Delete, persistenceId);
         });
 }

@@ -18,24 +18,24 @@ internal static class SqliteJournals
     /// The number of seconds that a statement waits for another program's lock on the file before it fails. The value is short enough for the failure to arrive
     /// before the caller times out, even if the write was queued behind another write.
     /// </summary>
-    public const int LockSeconds = 4;
+    public const int LockTimeoutSeconds = 4;
 
     /// <summary>
     /// The pragma that sets SQLite's busy timeout, for a connection whose <c>Default Timeout</c> has the same value. SQLite's own backoff starts at 1 ms,
     /// whereas the client library sleeps 150 ms between retries until its timeout.
     /// </summary>
-    public static string WaitForLocks { get; } = $"PRAGMA busy_timeout={LockSeconds * 1000}";
+    public static string BusyTimeoutPragma { get; } = $"PRAGMA busy_timeout={LockTimeoutSeconds * 1000}";
 
     public static AkkaConfigurationBuilder WithSqliteJournals(this AkkaConfigurationBuilder builder, string dataDirectory)
     {
         Directory.CreateDirectory(dataDirectory);
-        var payments = Store(dataDirectory, Journals.Payments);
-        var stores = new JournalStores<SqliteStore>(payments, Store(dataDirectory, Journals.Default))
+        var payments = CreateStore(dataDirectory, Journals.Payments);
+        var stores = new JournalStores<SqliteStore>(payments, CreateStore(dataDirectory, Journals.Default))
         {
             // Never open the circuit breaker. A full disk is still readable, and starting actors need to recover their events.
             MaxFailures = int.MaxValue,
         };
-        return stores.AddTo<SqliteJournal, SqliteSnapshots>(builder).AddSetup(SqliteOutcomes.Of(payments));
+        return stores.AddTo<SqliteJournal, SqliteSnapshots>(builder).AddSetup(SqliteOutcomes.CreateReader(payments));
     }
 
     /// <summary>Opens a journal file with the writer's settings. Commits to the payments journal are flushed to disk before they return.</summary>
@@ -46,21 +46,21 @@ internal static class SqliteJournals
     }
 
     /// <summary>Returns the SQL that creates any missing tables in a journal file.</summary>
-    internal static string SchemaOf(string journal) =>
+    internal static string GetSchema(string journal) =>
         SqliteJournal.Schema + SqliteSnapshots.Schema + (journal == Journals.Payments ? SqliteOutcomes.Schema : "");
 
-    private static SqliteStore Store(string dataDirectory, string journal)
+    private static SqliteStore CreateStore(string dataDirectory, string journal)
     {
         // Open the file now, so that an unusable file is reported before any actor starts.
         using var file = Open(dataDirectory, journal);
-        file.Execute(SchemaOf(journal));
+        file.Execute(GetSchema(journal));
         return new SqliteStore(() => new SqliteStatements(Open(dataDirectory, journal)), isSynced: journal == Journals.Payments);
     }
 
     /// <summary>
     /// Returns the reason why a file cannot be written right now, or null if it is writable. Waits up to one second if another program holds a lock.
     /// </summary>
-    public static string? WhyNotWritable(string path)
+    public static string? GetWriteError(string path)
     {
         try
         {
@@ -85,7 +85,7 @@ internal static class SqliteJournals
     }
 
     // The files contain session text and the environment variables of MCP servers. SQLite creates its auxiliary files with the mode of the main file.
-    internal static void KeepPrivate(string file)
+    internal static void RestrictToOwner(string file)
     {
         PrivateFiles.Touch(file);
         PrivateFiles.RestrictToOwner(file + "-wal");

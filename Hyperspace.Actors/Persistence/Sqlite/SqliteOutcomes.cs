@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 internal static class SqliteOutcomes
 {
     /// <summary>The SQL that creates the outcome tables.</summary>
-    public static readonly string Schema = Table("outcomes") + Table("large_outcomes");
+    public static readonly string Schema = GetTableSchema("outcomes") + GetTableSchema("large_outcomes");
 
     private const string Find = """
         SELECT outcome FROM (
@@ -18,24 +18,24 @@ internal static class SqliteOutcomes
         ORDER BY created DESC LIMIT 1
         """;
 
-    private static readonly (string Insert, string Forget) Small = Statements("outcomes");
-    private static readonly (string Insert, string Forget) Large = Statements("large_outcomes");
+    private static readonly (string Insert, string Forget) Small = GetStatements("outcomes");
+    private static readonly (string Insert, string Forget) Large = GetStatements("large_outcomes");
 
     /// <summary>Stores an outcome in the transaction of its event.</summary>
-    public static void Keep(SqliteStatements file, PaidOutcome outcome, DateTimeOffset now)
+    public static void Save(SqliteStatements file, PaidOutcome outcome, DateTimeOffset now)
     {
-        var (bytes, isLarge) = (outcome.Content.Length + OutcomeLimits.RowBytes, outcome.Content.Length > OutcomeLimits.LargeBytes);
-        var ((insert, forget), total) = isLarge ? (Large, OutcomeLimits.TotalLargeBytes) : (Small, OutcomeLimits.TotalBytes);
+        var (bytes, isLarge) = (outcome.Content.Length + OutcomeLimits.RowOverheadBytes, outcome.Content.Length > OutcomeLimits.LargeThresholdBytes);
+        var ((insert, evict), total) = isLarge ? (Large, OutcomeLimits.MaxTotalLargeBytes) : (Small, OutcomeLimits.MaxTotalBytes);
         file.Execute(insert, now.ToUnixTimeMilliseconds(), bytes, outcome.Caller, outcome.RequestId, outcome.Content);
 
         // Evicting this many rows always frees enough space for the new row.
-        file.Execute(forget, (bytes / OutcomeLimits.RowBytes) + 1, (now - OutcomeLimits.Lifetime).ToUnixTimeMilliseconds(), total);
+        file.Execute(evict, (bytes / OutcomeLimits.RowOverheadBytes) + 1, (now - OutcomeLimits.Retention).ToUnixTimeMilliseconds(), total);
     }
 
     /// <summary>Creates the outcome reader for a journal file.</summary>
-    public static PaidOutcomes Of(SqliteStore file) => new((caller, requestId) => file.ReadAsync(open => open.Scalar(Find, requestId, caller) as byte[]));
+    public static PaidOutcomes CreateReader(SqliteStore file) => new((caller, requestId) => file.ReadAsync(open => open.Scalar(Find, requestId, caller) as byte[]));
 
-    private static string Table(string name) =>
+    private static string GetTableSchema(string name) =>
         $"""
             CREATE TABLE IF NOT EXISTS {name} (
                 number INTEGER PRIMARY KEY, created INTEGER NOT NULL, total INTEGER NOT NULL,
@@ -44,7 +44,7 @@ internal static class SqliteOutcomes
 
             """;
 
-    private static (string Insert, string Forget) Statements(string table) =>
+    private static (string Insert, string Forget) GetStatements(string table) =>
         (
             $"""
             INSERT INTO {table} (created, total, caller, request_id, outcome)

@@ -34,7 +34,7 @@ internal sealed class SqliteSnapshots(Config config) : SnapshotStore
         INSERT OR REPLACE INTO snapshot (persistence_id, sequence_number, created, snapshot, manifest, serializer_id) VALUES ($0, $1, $2, $3, $4, $5)
         """;
 
-    private readonly SqliteStore _file = JournalStores<SqliteStore>.Of(Context.System, config);
+    private readonly SqliteStore _file = JournalStores<SqliteStore>.For(Context.System, config);
     private readonly Serialization _serialization = Context.System.Serialization;
 
     protected override Task<SelectedSnapshot?> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
@@ -51,7 +51,7 @@ internal sealed class SqliteSnapshots(Config config) : SnapshotStore
 
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
-        var payload = JournalPayload.Of(_serialization, snapshot);
+        var payload = JournalPayload.Serialize(_serialization, snapshot);
         return _file.WriteAsync(file =>
             file.Execute(Save, metadata.PersistenceId, metadata.SequenceNr, metadata.Timestamp.Ticks, payload.Bytes, payload.Manifest, payload.SerializerId)
         );

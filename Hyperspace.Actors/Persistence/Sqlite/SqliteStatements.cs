@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 internal sealed class SqliteStatements(SqliteConnection connection) : IDisposable
 {
     private readonly Dictionary<string, SqliteCommand> _prepared = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, SqliteWrite> _writes = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SqliteWriteStatement> _writes = new(StringComparer.Ordinal);
     private SqliteTransaction? _transaction;
 
     /// <summary>Begins a transaction for the cached statements. They cannot run in a transaction that was started directly on the connection.</summary>
@@ -21,7 +21,7 @@ internal sealed class SqliteStatements(SqliteConnection connection) : IDisposabl
     {
         if (!_writes.TryGetValue(sql, out var write))
         {
-            _writes.Add(sql, write = new SqliteWrite(connection, sql, parameters.Length));
+            _writes.Add(sql, write = new SqliteWriteStatement(connection, sql, parameters.Length));
         }
 
         return write.Execute(parameters);
@@ -29,10 +29,10 @@ internal sealed class SqliteStatements(SqliteConnection connection) : IDisposabl
 
     /// <summary>Executes a query and returns the first column of the first row, or null if there is no row or the value is NULL.</summary>
     public object? Scalar(string sql, params ReadOnlySpan<object?> parameters) =>
-        Prepared(sql, parameters).ExecuteScalar() is var value and not DBNull ? value : null;
+        GetPreparedCommand(sql, parameters).ExecuteScalar() is var value and not DBNull ? value : null;
 
     /// <summary>Executes a query and returns its reader. Dispose the reader before executing another statement.</summary>
-    public SqliteDataReader Read(string sql, params ReadOnlySpan<object?> parameters) => Prepared(sql, parameters).ExecuteReader();
+    public SqliteDataReader Read(string sql, params ReadOnlySpan<object?> parameters) => GetPreparedCommand(sql, parameters).ExecuteReader();
 
     public void Dispose()
     {
@@ -44,7 +44,7 @@ internal sealed class SqliteStatements(SqliteConnection connection) : IDisposabl
         connection.Dispose();
     }
 
-    private SqliteCommand Prepared(string sql, ReadOnlySpan<object?> parameters)
+    private SqliteCommand GetPreparedCommand(string sql, ReadOnlySpan<object?> parameters)
     {
         if (!_prepared.TryGetValue(sql, out var command))
         {

@@ -12,24 +12,24 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = true, TimeProvider? time = null) : IDisposable
 {
     /// <summary>The maximum duration of a synced commit that may run on the caller's thread. Slower commits would keep that thread from other work.</summary>
-    public static readonly TimeSpan QuickCommit = TimeSpan.FromMilliseconds(1);
+    public static readonly TimeSpan MaxInlineCommitDuration = TimeSpan.FromMilliseconds(1);
 
     private const int MaxWritesPerCommit = 512;
 
     // Concurrent recoveries beyond this number open temporary connections.
-    private const int KeptReaders = 2;
+    private const int MaxPooledReaders = 2;
     private readonly ConcurrentBag<SqliteStatements> _readers = [];
 
     // A log that is synced on every commit checkpoints quickly, so it needs no background checkpoints.
     private readonly SqliteCheckpoints? _checkpoints = isSynced ? null : new(open);
 
     // Guarded by its own monitor. A blocking collection spins before it sleeps, which took a thirteenth of a paid call's CPU time.
-    private readonly Queue<Write> _waiting = [];
+    private readonly Queue<Write> _queue = [];
     private readonly Lock _writing = new();
     private readonly TimeProvider _time = time ?? TimeProvider.System;
 
     // False before the first commit, because the disk's speed is still unknown.
-    private volatile bool _wasQuick;
+    private volatile bool _wasLastCommitFast;
     private Thread? _writer;
     private SqliteStatements? _file;
     private bool _isDisposed;
@@ -38,20 +38,20 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
 
     /// <summary>Executes statements atomically. If they fail, they are rolled back without affecting other writes.</summary>
     /// <param name="statements">The statements to execute. They usually run on another thread.</param>
-    /// <param name="isAlone">Whether the caller has no other pending write that could share the commit.</param>
-    public Task WriteAsync(Action<SqliteStatements> statements, bool isAlone = false)
+    /// <param name="isOnlyWrite">Whether the caller has no other pending write that could share the commit.</param>
+    public Task WriteAsync(Action<SqliteStatements> statements, bool isOnlyWrite = false)
     {
         var write = new Write(statements);
-        lock (_waiting)
+        lock (_queue)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
 
             // Commit inline when possible, because waking the writer thread takes longer than an unsynced or fast commit.
-            if (!isAlone || (IsSynced && !_wasQuick) || _waiting.Count > 0 || !_writing.TryEnter())
+            if (!isOnlyWrite || (IsSynced && !_wasLastCommitFast) || _queue.Count > 0 || !_writing.TryEnter())
             {
                 _writer ??= StartWriter();
-                _waiting.Enqueue(write);
-                Monitor.Pulse(_waiting);
+                _queue.Enqueue(write);
+                Monitor.Pulse(_queue);
                 return write.Committed.Task;
             }
         }
@@ -76,7 +76,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
             try
             {
                 var found = query(reader);
-                if (_readers.Count < KeptReaders)
+                if (_readers.Count < MaxPooledReaders)
                 {
                     _readers.Add(reader);
                     reader = null;
@@ -93,10 +93,10 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
     /// <summary>Waits for all queued writes to complete and closes the file.</summary>
     public void Dispose()
     {
-        lock (_waiting)
+        lock (_queue)
         {
             _isDisposed = true;
-            Monitor.Pulse(_waiting);
+            Monitor.Pulse(_queue);
         }
 
         _writer?.Join();
@@ -134,23 +134,23 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
     /// <summary>Blocks until a write is queued. Returns false if the store is disposed and the queue is empty.</summary>
     private bool WaitForWrites()
     {
-        lock (_waiting)
+        lock (_queue)
         {
-            while (_waiting.Count == 0 && !_isDisposed)
+            while (_queue.Count == 0 && !_isDisposed)
             {
-                Monitor.Wait(_waiting);
+                Monitor.Wait(_queue);
             }
 
-            return _waiting.Count > 0;
+            return _queue.Count > 0;
         }
     }
 
     private List<Write> TakeWrites()
     {
         var writes = new List<Write>();
-        lock (_waiting)
+        lock (_queue)
         {
-            while (writes.Count < MaxWritesPerCommit && _waiting.TryDequeue(out var next))
+            while (writes.Count < MaxWritesPerCommit && _queue.TryDequeue(out var next))
             {
                 writes.Add(next);
             }
@@ -168,21 +168,21 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
                 _file = open();
                 if (_checkpoints is not null)
                 {
-                    _file.Scalar(SqliteCheckpoints.OfWriter);
+                    _file.Scalar(SqliteCheckpoints.WriterPragma);
                 }
             }
 
-            var began = _time.GetTimestamp();
+            var startedAt = _time.GetTimestamp();
             Commit(_file, writes);
-            _wasQuick = _time.GetElapsedTime(began) <= QuickCommit;
+            _wasLastCommitFast = _time.GetElapsedTime(startedAt) <= MaxInlineCommitDuration;
             writes.ForEach(write => write.Committed.TrySetResult());
-            _checkpoints?.Committed();
+            _checkpoints?.RecordCommit();
         }
         catch (Exception e)
         {
             // Discard the connection, so that the next commit starts without the failed transaction's state.
             _file?.Dispose();
-            (_file, _wasQuick) = (null, false);
+            (_file, _wasLastCommitFast) = (null, false);
             writes.ForEach(write => write.Committed.TrySetException(e));
         }
     }
@@ -196,14 +196,14 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         }
         else
         {
-            writes.ForEach(write => RunApart(file, write));
+            writes.ForEach(write => RunInSavepoint(file, write));
         }
 
         file.Execute("COMMIT");
     }
 
     /// <summary>Runs a write in a savepoint, so that its failure does not affect the other writes in the transaction.</summary>
-    private static void RunApart(SqliteStatements file, Write write)
+    private static void RunInSavepoint(SqliteStatements file, Write write)
     {
         file.Execute("SAVEPOINT one");
         try

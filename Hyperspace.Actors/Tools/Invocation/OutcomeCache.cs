@@ -21,12 +21,12 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal sealed class OutcomeCache(
     PaidOutcomes? paid = null,
     int capacity = 4096,
-    long maxBytes = OutcomeLimits.TotalBytes,
-    long maxLargeBytes = OutcomeLimits.TotalLargeBytes
+    long maxBytes = OutcomeLimits.MaxTotalBytes,
+    long maxLargeBytes = OutcomeLimits.MaxTotalLargeBytes
 )
 {
     /// <summary>The size in bytes above which an outcome counts as large.</summary>
-    public const int Large = OutcomeLimits.LargeBytes;
+    public const int Large = OutcomeLimits.LargeThresholdBytes;
 
     private readonly Lock _gate = new();
     private readonly BoundedOutcomes _small = new(capacity, maxBytes);

@@ -61,7 +61,7 @@ internal static class MemberToolsExtensions
                     ]);
                     var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache());
                     var news = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-                    var (log, outcomes) = (Logging.GetLogger(system, typeof(ToolInvokeHandler)), new OutcomeCache(PaidOutcomes.Of(system)));
+                    var (log, outcomes) = (Logging.GetLogger(system, typeof(ToolInvokeHandler)), new OutcomeCache(PaidOutcomes.For(system)));
                     var calls = new ToolCalls(peer, catalog, system.Report, news);
                     var handler = ToolInvokeHandler.Of(calls, registry, outcomes, new ResponseBudget(), peer.Time, log);
                     InvocationRouter.Serve(cluster, handler, new RegistryCopy(system, catalog), peer.Options.Database?.Status, peer.Time);

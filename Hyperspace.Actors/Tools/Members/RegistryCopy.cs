@@ -36,7 +36,7 @@ internal sealed class RegistryCopy
                 // Omit agent cards, which are large, and MCP servers, which members do not start.
                 var offered = tools.Select(t => KeyValuePair.Create(t.Key, t.Value with { Definition = t.Value.Definition with { Card = null } }));
                 var state = ToolRegistryState.Empty with { Tools = ToolRegistryState.Empty.Tools.AddRange(offered) };
-                return new Content(version, ToolsJournal.Format.ManifestOf(state), ToolsJournal.Format.ToBytes(state));
+                return new Content(version, ToolsJournal.Format.GetManifest(state), ToolsJournal.Format.ToBytes(state));
             });
         };
     }

@@ -42,26 +42,26 @@ internal sealed class ShownPrices : IShownPrices, IDisposable
     private readonly SqliteStatements _prepared;
     private readonly ILoggingAdapter _log;
     private readonly int _capacity;
-    private readonly RowWriter? _shared;
+    private readonly StoreOutboxWriter? _shared;
 
-    private ShownPrices(SqliteConnection connection, ILoggingAdapter log, int capacity, Func<RowWriter>? share)
+    private ShownPrices(SqliteConnection connection, ILoggingAdapter log, int capacity, Func<StoreOutboxWriter>? share)
     {
         (_connection, _prepared, _log, _capacity, _shared) = (connection, new SqliteStatements(connection), log, capacity, share?.Invoke());
-        _shared?.Capture(connection);
+        _shared?.CaptureChanges(connection);
     }
 
     /// <summary>The tables that are mirrored to the peer's database, if it has one. All quotes are mirrored.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["shown"]);
 
     /// <summary>Opens or creates the quote file in a data directory.</summary>
-    public static ShownPrices Open(string directory, ILoggingAdapter log, int capacity = Capacity, Func<RowWriter>? share = null)
+    public static ShownPrices Open(string directory, ILoggingAdapter log, int capacity = Capacity, Func<StoreOutboxWriter>? share = null)
     {
         var path = Path.Combine(directory, FileName);
         try
         {
             return new ShownPrices(Shared.Open(path), log, capacity, share);
         }
-        catch (SqliteException e) when (SqliteFile.IsDamage(e))
+        catch (SqliteException e) when (SqliteFile.IsCorruption(e))
         {
             log.Warning("Price quote file {0} is corrupt and will be recreated. Discover priced tools again before calling them. {1}", path, e.Message);
             SqliteFile.Delete(path);

@@ -93,7 +93,7 @@ internal static class HealthChecks
     {
         try
         {
-            return await Task.Run(() => JournalAccess.WhyNotWritable(options, journal), stop).WaitAsync(LockTimeout, stop) is { } reason
+            return await Task.Run(() => JournalAccess.GetWriteError(options, journal), stop).WaitAsync(LockTimeout, stop) is { } reason
                 ? HealthCheckResult.Unhealthy($"The journal is not writable: {reason}")
                 : HealthCheckResult.Healthy();
         }

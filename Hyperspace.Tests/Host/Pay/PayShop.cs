@@ -129,7 +129,7 @@ internal sealed class PayShop : IAsyncDisposable
             ),
             Local = [Tool("local", 1000)],
         };
-        var outcomes = new OutcomeCache(PaidOutcomes.Of(_engine.System));
+        var outcomes = new OutcomeCache(PaidOutcomes.For(_engine.System));
         var calls = new ToolCalls(
             new Provider(null!, options, null!, TimeProvider.System),
             catalog,

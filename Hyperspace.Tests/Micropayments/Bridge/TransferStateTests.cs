@@ -29,7 +29,7 @@ public class TransferStateTests
     public void Event_round_trips_through_its_frozen_bytes(string manifest, string hex)
     {
         var bytes = TransferJournal.Format.ToBytes(Records[manifest]);
-        Assert.Equal(manifest, TransferJournal.Format.ManifestOf(Records[manifest]));
+        Assert.Equal(manifest, TransferJournal.Format.GetManifest(Records[manifest]));
         Assert.Equal(hex, Convert.ToHexStringLower(bytes));
         Assert.Equal(Records[manifest], TransferJournal.Format.FromBytes(manifest, bytes));
         Assert.Equal(Records.Keys.ToHashSet(), TransferJournal.Format.Manifests.ToHashSet());

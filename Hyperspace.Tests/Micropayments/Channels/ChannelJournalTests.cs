@@ -98,7 +98,7 @@ public class ChannelJournalTests
     public void Record_round_trips_through_its_frozen_bytes(string manifest)
     {
         var (record, hex) = Frozen[manifest];
-        Assert.Equal(manifest, ChannelJournal.Format.ManifestOf(record));
+        Assert.Equal(manifest, ChannelJournal.Format.GetManifest(record));
         Assert.Equal(hex, Convert.ToHexStringLower(ChannelJournal.Format.ToBytes(record)));
         var back = ChannelJournal.Format.FromBytes(manifest, Convert.FromHexString(hex));
         Assert.Equal(record.GetType(), back.GetType());

@@ -55,7 +55,7 @@ public class ChargeJournalTests
     public void Record_round_trips_through_its_frozen_bytes(string manifest)
     {
         var (record, hex) = Frozen[manifest];
-        Assert.Equal(manifest, ChargeJournal.Format.ManifestOf(record));
+        Assert.Equal(manifest, ChargeJournal.Format.GetManifest(record));
         Assert.Equal(hex, Convert.ToHexStringLower(ChargeJournal.Format.ToBytes(record)));
         var back = ChargeJournal.Format.FromBytes(manifest, Convert.FromHexString(hex));
         Assert.Equal(record.GetType(), back.GetType());

@@ -31,7 +31,7 @@ public class FetchJournalTests
     public void Record_round_trips_through_its_frozen_bytes(string manifest)
     {
         var (record, hex) = Frozen[manifest];
-        Assert.Equal(manifest, FetchJournal.Format.ManifestOf(record));
+        Assert.Equal(manifest, FetchJournal.Format.GetManifest(record));
         Assert.Equal(hex, Convert.ToHexStringLower(FetchJournal.Format.ToBytes(record)));
         var back = FetchJournal.Format.FromBytes(manifest, Convert.FromHexString(hex));
         Assert.Equal(JsonSerializer.Serialize(record, record.GetType()), JsonSerializer.Serialize(back, back.GetType()));

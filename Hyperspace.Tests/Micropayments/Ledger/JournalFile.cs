@@ -51,7 +51,7 @@ internal sealed class JournalFile : IDisposable
     {
         var isLedgers = LedgerJournal.Format.Types.Contains(happened.GetType());
         var format = isLedgers ? LedgerJournal.Format : ChannelJournal.Format;
-        Add(id, isLedgers ? SerializerIds.Ledger : SerializerIds.Micropayments, format.ManifestOf(happened), format.ToBytes(happened));
+        Add(id, isLedgers ? SerializerIds.Ledger : SerializerIds.Micropayments, format.GetManifest(happened), format.ToBytes(happened));
     }
 
     public void Add(string id, int serializerId, string manifest, byte[] payload)

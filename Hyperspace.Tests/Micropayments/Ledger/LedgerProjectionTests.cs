@@ -22,7 +22,7 @@ public class LedgerProjectionTests
         journal.Add("ledger", new LedgerEvents.RoundClosed(5_000, 3, [new RoundLine("q", "USDC", 1, 2)]));
         var whole = Path.Combine(journal.Directory, "whole.db");
         using (var ledger = LedgerFile.Open(whole, out _))
-        using (var reader = JournalReader.Payments(journal.Directory))
+        using (var reader = JournalReader.OpenPayments(journal.Directory))
         {
             CatchUp(new LedgerProjection(reader, ledger), LedgerProjection.PageSize);
         }
@@ -31,7 +31,7 @@ public class LedgerProjectionTests
         foreach (var size in pages.Append((byte)250))
         {
             using var ledger = LedgerFile.Open(cut, out _);
-            using var reader = JournalReader.Payments(journal.Directory);
+            using var reader = JournalReader.OpenPayments(journal.Directory);
             using (ledger.Connection.BeginTransaction())
             {
                 // Simulate a crash in the middle of a page. No part of the page is committed.
@@ -44,7 +44,7 @@ public class LedgerProjectionTests
         }
 
         using (var ledger = LedgerFile.Open(cut, out var replaced))
-        using (var reader = JournalReader.Payments(journal.Directory))
+        using (var reader = JournalReader.OpenPayments(journal.Directory))
         {
             Assert.Null(replaced);
             CatchUp(new LedgerProjection(reader, ledger), 3);

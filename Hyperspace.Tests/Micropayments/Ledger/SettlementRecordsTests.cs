@@ -189,7 +189,7 @@ public class SettlementRecordsTests
             }
         )
         {
-            Assert.Equal(manifest, LedgerJournal.Format.ManifestOf(record));
+            Assert.Equal(manifest, LedgerJournal.Format.GetManifest(record));
             Assert.Equal(hex, Convert.ToHexStringLower(LedgerJournal.Format.ToBytes(record)));
             Assert.Equal(hex, Convert.ToHexStringLower(LedgerJournal.Format.ToBytes(LedgerJournal.Format.FromBytes(manifest, Convert.FromHexString(hex)))));
         }

@@ -18,7 +18,7 @@ internal readonly record struct RowChange(StoredRow Row, bool IsDeleted);
 /// The local SQLite mirror of a <see cref="SharedStore"/>. It matches the database as of <see cref="Position"/>, except for the rows listed in its outbox,
 /// which were changed locally since then. This type is not thread-safe.
 /// </summary>
-internal sealed class Replica : IDisposable
+internal sealed class StoreMirror : IDisposable
 {
     // Keys have at most three columns.
     private const string Schema = """
@@ -31,15 +31,15 @@ internal sealed class Replica : IDisposable
 
     private readonly SqliteConnection _connection;
     private readonly SqliteStatements _file;
-    private readonly Dictionary<string, TableShape> _tables;
+    private readonly Dictionary<string, SqliteTableSchema> _tables;
     private readonly string _columns;
 
-    private Replica(SqliteConnection file, SharedStore store)
+    private StoreMirror(SqliteConnection file, SharedStore store)
     {
         file.Execute(Schema + Triggers);
-        store.KeepIndexes(file);
+        store.MaintainIndexes(file);
         (_connection, _file) = (file, new SqliteStatements(file));
-        _tables = store.Tables.ToDictionary(table => table, table => TableShape.Of(file, table), StringComparer.Ordinal);
+        _tables = store.Tables.ToDictionary(table => table, table => SqliteTableSchema.Load(file, table), StringComparer.Ordinal);
         _columns = string.Join(' ', _tables.Values.Select(table => $"{table.Name}({string.Join(',', table.Columns)})"));
     }
 
@@ -56,21 +56,21 @@ internal sealed class Replica : IDisposable
     }
 
     /// <summary>The number of the last outbox entry, or 0 if the outbox is empty.</summary>
-    public long LastChanged => _file.Scalar("SELECT max(number) FROM outbox") as long? ?? 0;
+    public long LastOutboxEntry => _file.Scalar("SELECT max(number) FROM outbox") as long? ?? 0;
 
     /// <summary>The number of entries in the outbox.</summary>
     public long OutboxLength => _file.Scalar("SELECT (SELECT max(number) FROM outbox) - (SELECT min(number) FROM outbox) + 1") as long? ?? 0;
 
     /// <summary>Reads all pages of the file and returns whether they pass SQLite's integrity check.</summary>
-    public bool IsWhole() => _file.Scalar("PRAGMA quick_check(1)") is "ok";
+    public bool CheckIntegrity() => _file.Scalar("PRAGMA quick_check(1)") is "ok";
 
     /// <summary>Opens or creates a store's mirror file in a data directory.</summary>
-    public static Replica Open(SharedStore store, string dataDirectory)
+    public static StoreMirror Open(SharedStore store, string dataDirectory)
     {
         var file = store.Open(Path.Combine(dataDirectory, store.FileName));
         try
         {
-            return new Replica(file, store);
+            return new StoreMirror(file, store);
         }
         catch
         {
@@ -80,7 +80,7 @@ internal sealed class Replica : IDisposable
     }
 
     /// <summary>Returns the SQL that makes another connection to the file record its changes in the outbox, in the same transaction as the changes.</summary>
-    public string CaptureStatements() =>
+    public string GetCaptureSql() =>
         // The SELECT reloads the schema on a connection that was opened before the outbox existed. A trigger would not reload it.
         "SELECT 1 FROM outbox LIMIT 0;"
         + Triggers
@@ -102,12 +102,12 @@ internal sealed class Replica : IDisposable
     public SqliteTransaction BeginWrite() => _file.BeginTransaction();
 
     /// <summary>Reads all rows of the mirrored tables.</summary>
-    public IEnumerable<RowChange> All() => _tables.Values.SelectMany(table => Rows(table, $"SELECT {Join(table.Columns, (c, _) => c)}, 0 FROM {table.Name}"));
+    public IEnumerable<RowChange> ReadAllRows() => _tables.Values.SelectMany(table => ReadRows(table, $"SELECT {Join(table.Columns, (c, _) => c)}, 0 FROM {table.Name}"));
 
     /// <summary>Reads the current state of each distinct row listed in the outbox after the given entry.</summary>
-    public IEnumerable<RowChange> ChangedAfter(long number) =>
+    public IEnumerable<RowChange> ReadChangesAfter(long number) =>
         _tables.Values.SelectMany(table =>
-            Rows(
+            ReadRows(
                 table,
                 $"""
                 SELECT {Join(table.Columns, (column, i) => i < table.Key.Count ? $"o.k{i}" : $"t.{column}")}, t.{table.Key[0]} IS NULL
@@ -130,7 +130,7 @@ internal sealed class Replica : IDisposable
         {
             _file.Execute(
                 $"DELETE FROM {table.Name} WHERE {Join(table.Key, (c, i) => $"{c} = ${i}", " AND ")}",
-                [.. change.Row.Key.Select(TableShape.ValueOf)]
+                [.. change.Row.Key.Select(SqliteTableSchema.ToSqliteValue)]
             );
             return;
         }
@@ -139,7 +139,7 @@ internal sealed class Replica : IDisposable
         var columns = table.Key.Concat(values.Skip(table.Key.Count).Select(value => value.Column)).ToList();
         _file.Execute(
             $"INSERT OR REPLACE INTO {table.Name} ({string.Join(", ", columns)}) VALUES ({Join(columns, (_, i) => $"${i}")})",
-            [.. values.Select(TableShape.ValueOf)]
+            [.. values.Select(SqliteTableSchema.ToSqliteValue)]
         );
     }
 
@@ -155,7 +155,7 @@ internal sealed class Replica : IDisposable
     /// <summary>Records the mirror's position and trims the outbox. Call this method inside <see cref="BeginWrite"/>.</summary>
     /// <param name="position">The new position, or null to mark the file as no longer a mirror.</param>
     /// <param name="sent">The number of the last outbox entry to remove.</param>
-    public void Move(StorePosition? position, long sent = long.MaxValue)
+    public void SetPosition(StorePosition? position, long sent = long.MaxValue)
     {
         _file.Execute("DELETE FROM outbox WHERE number <= $0", sent);
         _ = position is { } at
@@ -164,42 +164,42 @@ internal sealed class Replica : IDisposable
     }
 
     /// <summary>Records the mirror's position and trims the outbox in a new transaction.</summary>
-    public void MoveNow(StorePosition? position, long sent = long.MaxValue)
+    public void CommitPosition(StorePosition? position, long sent = long.MaxValue)
     {
         using var writing = BeginWrite();
-        Move(position, sent);
+        SetPosition(position, sent);
         writing.Commit();
     }
 
     /// <summary>
     /// Records the mirror's position and trims the outbox in a new transaction. Returns false if the store holds the file's lock for more than 20 ms.
     /// </summary>
-    public bool TryMoveNow(StorePosition? position, long sent)
+    public bool TryCommitPosition(StorePosition? position, long sent)
     {
         // Bypass the client library, which retries for whole seconds.
         _connection.Execute("PRAGMA busy_timeout = 20");
-        var isMine = SQLitePCL.raw.sqlite3_exec(_connection.Handle, "BEGIN IMMEDIATE") == SQLitePCL.raw.SQLITE_OK;
+        var hasLock = SQLitePCL.raw.sqlite3_exec(_connection.Handle, "BEGIN IMMEDIATE") == SQLitePCL.raw.SQLITE_OK;
         try
         {
-            if (isMine)
+            if (hasLock)
             {
-                Move(position, sent);
+                SetPosition(position, sent);
                 _connection.Execute("COMMIT");
             }
 
-            return isMine;
+            return hasLock;
         }
         finally
         {
             var isOpen = SQLitePCL.raw.sqlite3_get_autocommit(_connection.Handle) == 0;
-            _connection.Execute($"{(isOpen ? "ROLLBACK; " : "")}{SqliteJournals.WaitForLocks}");
+            _connection.Execute($"{(isOpen ? "ROLLBACK; " : "")}{SqliteJournals.BusyTimeoutPragma}");
         }
     }
 
     public void Dispose() => _file.Dispose();
 
     /// <summary>Reads row changes from a query that returns the table's columns followed by a deleted flag.</summary>
-    private IEnumerable<RowChange> Rows(TableShape table, string sql, params object[] parameters)
+    private IEnumerable<RowChange> ReadRows(SqliteTableSchema table, string sql, params object[] parameters)
     {
         using var reader = _file.Read(sql, parameters);
         while (reader.Read())
@@ -209,8 +209,8 @@ internal sealed class Replica : IDisposable
         }
     }
 
-    private static string OutboxKey(TableShape table) => Join(table.Key, (_, i) => $"k{i}");
+    private static string OutboxKey(SqliteTableSchema table) => Join(table.Key, (_, i) => $"k{i}");
 
-    private static string Join(IEnumerable<string> columns, Func<string, int, string> each, string between = ", ") =>
-        string.Join(between, columns.Select(each));
+    private static string Join(IEnumerable<string> columns, Func<string, int, string> each, string separator = ", ") =>
+        string.Join(separator, columns.Select(each));
 }

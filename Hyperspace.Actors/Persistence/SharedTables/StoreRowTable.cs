@@ -13,12 +13,12 @@ namespace Hyperspace.Actors.Persistence.SharedTables;
 /// </summary>
 /// <param name="database">The database options, including this process's term.</param>
 /// <param name="store">The name of the store.</param>
-internal sealed class RowTable(DatabaseOptions database, string store)
+internal sealed class StoreRowTable(DatabaseOptions database, string store)
 {
-    private const int LongSeconds = 600;
+    private const int LongCommandTimeoutSeconds = 600;
 
     /// <summary>Returns the latest position of each store in the database.</summary>
-    public static IReadOnlyDictionary<string, StorePosition> Positions(DatabaseUrl url)
+    public static IReadOnlyDictionary<string, StorePosition> GetLatestPositions(DatabaseUrl url)
     {
         using var connection = PostgresConnection.Open(url);
         using var command = connection.Command("SELECT DISTINCT ON (store) store, writer, change FROM hyperspace.store_writers ORDER BY store, change DESC");
@@ -36,7 +36,7 @@ internal sealed class RowTable(DatabaseOptions database, string store)
     /// Makes this process the store's writer, after the previous writer's last write has completed. Returns the new writer id, or null if the store is not in
     /// the database.
     /// </summary>
-    public Guid? TakeOver() =>
+    public Guid? BecomeWriter() =>
         Commit(connection =>
         {
             Run(connection, "SELECT FROM hyperspace.store_writers WHERE store = $1 FOR UPDATE");
@@ -51,9 +51,9 @@ internal sealed class RowTable(DatabaseOptions database, string store)
         });
 
     /// <summary>Writes changes atomically. A failed write can be retried safely.</summary>
-    /// <param name="after">The position that this process last wrote, or read after <see cref="TakeOver"/>.</param>
+    /// <param name="after">The position that this process last wrote, or read after <see cref="BecomeWriter"/>.</param>
     /// <param name="changes">The changes, at most one per row.</param>
-    /// <param name="withLateRecords">Whether the changes include the records returned by <see cref="LateRecords"/>.</param>
+    /// <param name="withLateRecords">Whether the changes include the records returned by <see cref="ReadLateRecords"/>.</param>
     /// <returns>
     /// The new position, or null if the database has lost <paramref name="after"/>, for example after a failover to a lagging database replica.
     /// </returns>
@@ -67,7 +67,7 @@ internal sealed class RowTable(DatabaseOptions database, string store)
                 return null;
             }
 
-            Put(connection, change, changes);
+            Upsert(connection, change, changes);
             if (withLateRecords)
             {
                 Run(connection, "DELETE FROM hyperspace.late_records WHERE file = $1");
@@ -91,7 +91,7 @@ internal sealed class RowTable(DatabaseOptions database, string store)
             RunLong(connection, "DELETE FROM hyperspace.store_rows WHERE store = $1");
             RunLong(connection, "WITH parts AS (DELETE FROM hyperspace.file_parts WHERE name = $1) DELETE FROM hyperspace.files WHERE name = $1");
             Run(connection, "INSERT INTO hyperspace.store_writers VALUES ($1, $2, $3, 0)", position.Writer, position.Change);
-            Put(connection, position.Change, rows);
+            Upsert(connection, position.Change, rows);
             return position;
         });
 
@@ -112,7 +112,7 @@ internal sealed class RowTable(DatabaseOptions database, string store)
                 """,
                 writer,
                 age,
-                StoreLimits.RowsTogether
+                StoreLimits.MaxBatchRows
             )
         )
             is not null;
@@ -120,7 +120,7 @@ internal sealed class RowTable(DatabaseOptions database, string store)
     /// <summary>
     /// Returns whether a position is part of the store's history. If it is not, a mirror at that position may contain data that is missing from the database.
     /// </summary>
-    public bool HasPassed(StorePosition position)
+    public bool IsInHistory(StorePosition position)
     {
         using var connection = PostgresConnection.Open(database.Url);
         return Compare(connection, position) is { HasPassed: true };
@@ -130,29 +130,29 @@ internal sealed class RowTable(DatabaseOptions database, string store)
     /// Synchronizes a mirror with the store in one SQLite transaction. Local changes that never reached the database are reverted, which is safe because they
     /// were never acknowledged.
     /// </summary>
-    /// <param name="replica">The mirror to update.</param>
-    /// <param name="eachRow">Called for each row received. If it throws, the mirror is left unchanged.</param>
+    /// <param name="mirror">The mirror to update.</param>
+    /// <param name="onRow">Called for each row received. If it throws, the mirror is left unchanged.</param>
     /// <returns>The mirror's new position, or null if the store is not in the database, in which case the mirror is unchanged.</returns>
-    public StorePosition? Read(Replica replica, Action eachRow)
+    public StorePosition? SyncMirror(StoreMirror mirror, Action onRow)
     {
         using var connection = PostgresConnection.Open(database.Url);
-        using var moment = connection.BeginTransaction(IsolationLevel.RepeatableRead);
-        var from = replica.Position;
-        if (Compare(connection, from ?? default) is not var (latest, hasPassed, purged))
+        using var snapshot = connection.BeginTransaction(IsolationLevel.RepeatableRead);
+        var from = mirror.Position;
+        if (Compare(connection, from ?? default) is not var (latest, isInHistory, purged))
         {
             return null;
         }
 
-        using var writing = replica.BeginWrite();
-        var isBehind = hasPassed && purged <= from!.Value.Change;
-        List<StoredRow> undone = isBehind ? [.. replica.ChangedAfter(0).Take(StoreLimits.UndoneRows).Select(change => TableShape.KeyOf(change.Row))] : [];
-        var after = isBehind && undone.Count < StoreLimits.UndoneRows ? from!.Value.Change : 0;
+        using var writing = mirror.BeginWrite();
+        var isBehind = isInHistory && purged <= from!.Value.Change;
+        List<StoredRow> undone = isBehind ? [.. mirror.ReadChangesAfter(0).Take(StoreLimits.MaxRevertedRows).Select(change => SqliteTableSchema.ToKeyOnlyRow(change.Row))] : [];
+        var after = isBehind && undone.Count < StoreLimits.MaxRevertedRows ? from!.Value.Change : 0;
         if (after == 0)
         {
-            replica.Clear();
+            mirror.Clear();
         }
 
-        undone.ForEach(row => replica.Apply(new RowChange(row, IsDeleted: true)));
+        undone.ForEach(row => mirror.Apply(new RowChange(row, IsDeleted: true)));
         using var command = Command(
             connection,
             """
@@ -160,22 +160,22 @@ internal sealed class RowTable(DatabaseOptions database, string store)
             UNION ALL SELECT content, deleted IS NOT NULL FROM hyperspace.store_rows WHERE store = $1 AND id = ANY ($3)
             """,
             after,
-            undone.Select(TableShape.IdOf).ToArray()
+            undone.Select(SqliteTableSchema.ComputeRowId).ToArray()
         );
         using var row = command.ExecuteReader();
         while (row.Read())
         {
-            eachRow();
-            replica.Apply(new RowChange(StoredRow.Parser.ParseFrom(row.GetFieldValue<byte[]>(0)), row.GetBoolean(1)));
+            onRow();
+            mirror.Apply(new RowChange(StoredRow.Parser.ParseFrom(row.GetFieldValue<byte[]>(0)), row.GetBoolean(1)));
         }
 
-        replica.Move(latest);
+        mirror.SetPosition(latest);
         writing.Commit();
         return latest;
     }
 
     /// <summary>Returns the records that an older version acknowledged after it last copied the store's file, oldest first.</summary>
-    public IReadOnlyList<byte[]> LateRecords()
+    public IReadOnlyList<byte[]> ReadLateRecords()
     {
         using var connection = PostgresConnection.Open(database.Url);
         return Run(connection, "SELECT array_agg(record ORDER BY place) FROM hyperspace.late_records WHERE file = $1") as byte[][] ?? [];
@@ -200,20 +200,20 @@ internal sealed class RowTable(DatabaseOptions database, string store)
         return row.Read() ? (new StorePosition(row.GetGuid(0), row.GetInt64(1)), row.GetBoolean(2), row.GetInt64(3)) : null;
     }
 
-    private void Put(NpgsqlConnection connection, long change, IEnumerable<RowChange> changes)
+    private void Upsert(NpgsqlConnection connection, long change, IEnumerable<RowChange> changes)
     {
-        var (together, bytes) = (new List<(byte[] Id, bool IsDeleted, byte[] Content)>(), 0);
+        var (batch, bytes) = (new List<(byte[] Id, bool IsDeleted, byte[] Content)>(), 0);
         foreach (var (row, isDeleted) in changes)
         {
-            together.Add((TableShape.IdOf(row), isDeleted, row.ToByteArray()));
-            bytes += together[^1].Content.Length;
-            if (together.Count == StoreLimits.RowsTogether || bytes >= StoreLimits.BytesTogether)
+            batch.Add((SqliteTableSchema.ComputeRowId(row), isDeleted, row.ToByteArray()));
+            bytes += batch[^1].Content.Length;
+            if (batch.Count == StoreLimits.MaxBatchRows || bytes >= StoreLimits.MaxBatchBytes)
             {
                 Send();
             }
         }
 
-        if (together.Count > 0)
+        if (batch.Count > 0)
         {
             Send();
         }
@@ -228,11 +228,11 @@ internal sealed class RowTable(DatabaseOptions database, string store)
                 ON CONFLICT (store, id) DO UPDATE SET change = excluded.change, deleted = excluded.deleted, content = excluded.content
                 """,
                 change,
-                together.Select(row => row.Id).ToArray(),
-                together.Select(row => row.IsDeleted).ToArray(),
-                together.Select(row => row.Content).ToArray()
+                batch.Select(row => row.Id).ToArray(),
+                batch.Select(row => row.IsDeleted).ToArray(),
+                batch.Select(row => row.Content).ToArray()
             );
-            together.Clear();
+            batch.Clear();
             bytes = 0;
         }
     }
@@ -262,7 +262,7 @@ internal sealed class RowTable(DatabaseOptions database, string store)
     private object? RunLong(NpgsqlConnection connection, string sql, params ReadOnlySpan<object> parameters)
     {
         using var command = Command(connection, sql, parameters);
-        command.CommandTimeout = LongSeconds;
+        command.CommandTimeout = LongCommandTimeoutSeconds;
         return command.ExecuteScalar();
     }
 

@@ -10,33 +10,33 @@ namespace Hyperspace.Actors.Persistence.SharedTables;
 /// Writes the commits in a <see cref="SharedStore"/>'s mirror to the peer's database: immediately if a caller is waiting, and otherwise five times a second.
 /// Each write covers a consistent snapshot of the mirror, so the database never contains a partial transaction. This type is thread-safe.
 /// </summary>
-internal sealed class RowWriter : IDisposable
+internal sealed class StoreOutboxWriter : IDisposable
 {
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan FlushInterval = TimeSpan.FromMilliseconds(200);
 
     // The same time that the journal waits for a restarting database.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan OutageTimeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     // Trimming the outbox blocks the store's own writes to the file, so it is done infrequently.
-    private static readonly TimeSpan TrimEvery = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan PurgeEvery = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan TrimInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PurgeInterval = TimeSpan.FromMinutes(10);
 
     // Without this check, a database that lost its latest commits would not get them again until the next change.
-    private static readonly TimeSpan CompareEvery = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CompareInterval = TimeSpan.FromSeconds(5);
 
     private readonly DatabaseUrl _url;
     private readonly string _name;
-    private readonly RowTable _table;
-    private readonly Replica _replica;
+    private readonly StoreRowTable _table;
+    private readonly StoreMirror _mirror;
     private readonly Action<string> _warn;
     private readonly int _maxOutbox;
-    private readonly string _capture;
+    private readonly string _captureSql;
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _wake = new(0);
     private Task _writing = Task.CompletedTask;
-    private TaskCompletionSource? _next;
-    private bool _isEnding;
+    private TaskCompletionSource? _nextFlush;
+    private bool _isStopping;
     private volatile bool _hasLateRecords;
 
     // Null if all rows must be rewritten.
@@ -49,15 +49,15 @@ internal sealed class RowWriter : IDisposable
     private long? _failingSince;
     private string? _lastWarning;
 
-    private RowWriter(DatabaseOptions database, string name, Replica replica, Action<string> warn, int maxOutbox) =>
-        (_url, _name, _table, _replica, _warn, _maxOutbox, _capture) = (
+    private StoreOutboxWriter(DatabaseOptions database, string name, StoreMirror mirror, Action<string> warn, int maxOutbox) =>
+        (_url, _name, _table, _mirror, _warn, _maxOutbox, _captureSql) = (
             database.Url,
             name,
-            new RowTable(database, name),
-            replica,
+            new StoreRowTable(database, name),
+            mirror,
             warn,
             maxOutbox,
-            replica.CaptureStatements()
+            mirror.GetCaptureSql()
         );
 
     /// <summary>
@@ -66,24 +66,24 @@ internal sealed class RowWriter : IDisposable
     /// </summary>
     /// <exception cref="DatabaseException">The database is unavailable, or another process is the leader.</exception>
     /// <exception cref="SqliteException">The mirror file cannot be used.</exception>
-    public static RowWriter Begin(
+    public static StoreOutboxWriter Start(
         DatabaseOptions database,
         SharedStore store,
         string dataDirectory,
         Action<string> warn,
-        int maxOutbox = StoreLimits.OutboxEntries
+        int maxOutbox = StoreLimits.MaxOutboxEntries
     )
     {
-        var writer = new RowWriter(database, store.FileName, Replica.Open(store, dataDirectory), warn, maxOutbox);
+        var writer = new StoreOutboxWriter(database, store.FileName, StoreMirror.Open(store, dataDirectory), warn, maxOutbox);
         try
         {
-            writer.Patiently(() =>
+            writer.RunWithRetry(() =>
             {
-                writer._position = writer._table.TakeOver() is null ? null : writer._table.Read(writer._replica, () => { });
+                writer._position = writer._table.BecomeWriter() is null ? null : writer._table.SyncMirror(writer._mirror, () => { });
                 writer.Send();
             });
             writer._failingSince = null;
-            writer._replica.TryMoveNow(writer._position, writer._sent);
+            writer._mirror.TryCommitPosition(writer._position, writer._sent);
         }
         catch
         {
@@ -96,7 +96,7 @@ internal sealed class RowWriter : IDisposable
     }
 
     /// <summary>Captures all changes that a connection to the mirror commits from now on. Call this method on every connection before it writes.</summary>
-    public void Capture(SqliteConnection connection) => connection.Execute(_capture);
+    public void CaptureChanges(SqliteConnection connection) => connection.Execute(_captureSql);
 
     /// <summary>
     /// Passes to the store the records that an older version acknowledged but did not include in its copy of the file, so that the store commits them.
@@ -104,7 +104,7 @@ internal sealed class RowWriter : IDisposable
     /// <exception cref="DbException">The database is unavailable.</exception>
     public void ReplayLateRecords(Action<IReadOnlyList<byte[]>> commit)
     {
-        if (_table.LateRecords() is { Count: > 0 } late)
+        if (_table.ReadLateRecords() is { Count: > 0 } late)
         {
             commit(late);
             _hasLateRecords = true;
@@ -115,22 +115,22 @@ internal sealed class RowWriter : IDisposable
     /// <exception cref="DatabaseException">
     /// The write failed or its outcome is unknown. The changes are written again when the database is available, unless this process stops first.
     /// </exception>
-    public Task SaveAsync()
+    public Task FlushAsync()
     {
         lock (_gate)
         {
-            if (_isEnding)
+            if (_isStopping)
             {
                 return Task.FromException(new DatabaseException($"{_name} is closed because the peer is stopping."));
             }
 
-            if (_next is null)
+            if (_nextFlush is null)
             {
-                _next = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                _nextFlush = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 _wake.Release();
             }
 
-            return _next.Task;
+            return _nextFlush.Task;
         }
     }
 
@@ -139,17 +139,17 @@ internal sealed class RowWriter : IDisposable
     {
         lock (_gate)
         {
-            if (_isEnding)
+            if (_isStopping)
             {
                 return;
             }
 
-            _isEnding = true;
+            _isStopping = true;
             _wake.Release();
         }
 
         _writing.GetAwaiter().GetResult();
-        _replica.Dispose();
+        _mirror.Dispose();
         _wake.Dispose();
     }
 
@@ -157,28 +157,28 @@ internal sealed class RowWriter : IDisposable
     {
         for (var isLast = false; !isLast; )
         {
-            _wake.Wait(Look);
+            _wake.Wait(FlushInterval);
             TaskCompletionSource? waiting;
             lock (_gate)
             {
-                (waiting, _next, isLast) = (_next, null, _isEnding);
+                (waiting, _nextFlush, isLast) = (_nextFlush, null, _isStopping);
             }
 
             try
             {
-                Patiently(Send);
+                RunWithRetry(Send);
                 waiting?.SetResult();
             }
             catch (Exception e)
             {
                 // On any failure, notify the waiting callers and leave the rows in the outbox for the next attempt.
                 waiting?.SetException(e as DatabaseException ?? new DatabaseException($"Failed to write {_name} to {_url}: {e.Message}", e));
-                Warn($"Changes to {_name} are not in the database yet and will be lost if this process stops before they are written: {e.Message}");
+                WarnOnce($"Changes to {_name} are not in the database yet and will be lost if this process stops before they are written: {e.Message}");
             }
 
             try
             {
-                Tidy(isLast);
+                RunMaintenance(isLast);
             }
             catch (Exception e) when (PostgresConnection.IsOutage(e))
             {
@@ -187,29 +187,29 @@ internal sealed class RowWriter : IDisposable
             catch (Exception e)
             {
                 // This thread must survive any failure, because callers are waiting for it.
-                Warn($"Failed to verify {_name} against the database or to clean it up; retrying later: {e.Message}");
+                WarnOnce($"Failed to verify {_name} against the database or to clean it up; retrying later: {e.Message}");
             }
         }
     }
 
     private void Send()
     {
-        if (_position is not null && !_hasLateRecords && _replica.LastChanged <= _sent)
+        if (_position is not null && !_hasLateRecords && _mirror.LastOutboxEntry <= _sent)
         {
             return;
         }
 
         var withLateRecords = _hasLateRecords;
-        using (_replica.BeginRead())
+        using (_mirror.BeginRead())
         {
-            var last = _replica.LastChanged;
-            var written = _position is { } at ? _table.Write(at, _replica.ChangedAfter(_sent), withLateRecords) : null;
+            var last = _mirror.LastOutboxEntry;
+            var written = _position is { } at ? _table.Write(at, _mirror.ReadChangesAfter(_sent), withLateRecords) : null;
             if (withLateRecords && written is not null)
             {
                 _hasLateRecords = false;
             }
 
-            (_position, _sent) = (written ?? _table.Replace(_replica.All()), last);
+            (_position, _sent) = (written ?? _table.Replace(_mirror.ReadAllRows()), last);
         }
 
         (_failingSince, _lastWarning) = (null, null);
@@ -219,40 +219,40 @@ internal sealed class RowWriter : IDisposable
     /// Verifies the position, trims the outbox and purges tombstones. Works in small steps, because callers waiting for an acknowledgment are blocked in the
     /// meantime.
     /// </summary>
-    private void Tidy(bool isLast)
+    private void RunMaintenance(bool isLast)
     {
-        if (_failingSince is not null && _replica.OutboxLength > _maxOutbox)
+        if (_failingSince is not null && _mirror.OutboxLength > _maxOutbox)
         {
             _position = null;
-            _replica.MoveNow(null);
+            _mirror.CommitPosition(null);
         }
 
-        if (_failingSince is null && _position is { } written && (isLast || IsPast(_comparedAt, CompareEvery)))
+        if (_failingSince is null && _position is { } written && (isLast || HasElapsed(_comparedAt, CompareInterval)))
         {
             _comparedAt = Environment.TickCount64;
-            if (!_table.HasPassed(written))
+            if (!_table.IsInHistory(written))
             {
                 _position = null;
                 Send();
             }
         }
 
-        var isDue = (isLast || IsPast(_trimmedAt, TrimEvery)) && (_trimmed != _sent || _replica.Position != _position);
-        if (isDue && _replica.TryMoveNow(_position, _sent))
+        var isDue = (isLast || HasElapsed(_trimmedAt, TrimInterval)) && (_trimmed != _sent || _mirror.Position != _position);
+        if (isDue && _mirror.TryCommitPosition(_position, _sent))
         {
             (_trimmed, _trimmedAt) = (_sent, Environment.TickCount64);
         }
 
-        if (!isLast && _failingSince is null && _position is { } at && IsPast(_purgedAt, PurgeEvery))
+        if (!isLast && _failingSince is null && _position is { } at && HasElapsed(_purgedAt, PurgeInterval))
         {
             var due = _purgedAt;
             _purgedAt = Environment.TickCount64;
-            _purgedAt = _table.Purge(at.Writer, StoreLimits.DeletionsKept) ? due : _purgedAt;
+            _purgedAt = _table.Purge(at.Writer, StoreLimits.TombstoneRetention) ? due : _purgedAt;
         }
     }
 
     /// <summary>Runs a write and retries it during a short database outage.</summary>
-    private void Patiently(Action write)
+    private void RunWithRetry(Action write)
     {
         while (true)
         {
@@ -264,18 +264,18 @@ internal sealed class RowWriter : IDisposable
             catch (Exception e) when (e is not SqliteException && (e is DbException || PostgresConnection.IsOutage(e)))
             {
                 _failingSince ??= Environment.TickCount64;
-                if (!PostgresConnection.IsOutage(e) || IsPast(_failingSince.Value, Patience) || Volatile.Read(ref _isEnding))
+                if (!PostgresConnection.IsOutage(e) || HasElapsed(_failingSince.Value, OutageTimeout) || Volatile.Read(ref _isStopping))
                 {
-                    throw PostgresConnection.Explain(_url, e);
+                    throw PostgresConnection.ToDatabaseException(_url, e);
                 }
             }
 
-            Thread.Sleep(Pause);
+            Thread.Sleep(RetryDelay);
         }
     }
 
     /// <summary>Logs a warning, suppressing repeats until the warning changes or a write succeeds.</summary>
-    private void Warn(string warning)
+    private void WarnOnce(string warning)
     {
         if (warning != _lastWarning)
         {
@@ -284,5 +284,5 @@ internal sealed class RowWriter : IDisposable
         }
     }
 
-    private static bool IsPast(long since, TimeSpan span) => Environment.TickCount64 - since >= span.TotalMilliseconds;
+    private static bool HasElapsed(long since, TimeSpan span) => Environment.TickCount64 - since >= span.TotalMilliseconds;
 }

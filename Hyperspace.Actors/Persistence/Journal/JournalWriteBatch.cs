@@ -8,13 +8,13 @@ namespace Hyperspace.Actors.Persistence.Journal;
 /// <summary>A batch of events serialized for one journal write, with the serialization result of each atomic write.</summary>
 /// <param name="Events">The events that were serialized successfully, in order, with their payloads.</param>
 /// <param name="Results">One entry per atomic write: null on success, or the exception that Akka reports to the persistent actor as a rejection.</param>
-internal sealed record JournalWrites(IReadOnlyList<(IPersistentRepresentation Event, JournalPayload Payload)> Events, IImmutableList<Exception> Results)
+internal sealed record JournalWriteBatch(IReadOnlyList<(IPersistentRepresentation Event, JournalPayload Payload)> Events, IImmutableList<Exception> Results)
 {
     /// <summary>The paid call outcomes attached to the events.</summary>
-    public IEnumerable<PaidOutcome> Outcomes => Events.SelectMany(e => e.Event.Payload is IBringsOutcomes ended ? ended.Outcomes : []);
+    public IEnumerable<PaidOutcome> Outcomes => Events.SelectMany(e => e.Event.Payload is IHasPaidOutcomes ended ? ended.Outcomes : []);
 
     /// <summary>Serializes a batch of atomic writes. If one event cannot be serialized, its whole atomic write is rejected.</summary>
-    public static JournalWrites Of(Serialization serialization, IEnumerable<AtomicWrite> messages)
+    public static JournalWriteBatch Serialize(Serialization serialization, IEnumerable<AtomicWrite> messages)
     {
         var (events, results) = (new List<(IPersistentRepresentation, JournalPayload)>(), ImmutableArray<Exception>.Empty.ToBuilder());
         foreach (var message in messages)
@@ -24,7 +24,7 @@ internal sealed record JournalWrites(IReadOnlyList<(IPersistentRepresentation Ev
             {
                 for (var i = 0; i < group.Count; i++)
                 {
-                    events.Add((group[i], JournalPayload.Of(serialization, group[i].Payload)));
+                    events.Add((group[i], JournalPayload.Serialize(serialization, group[i].Payload)));
                 }
 
                 results.Add(null!);
@@ -36,6 +36,6 @@ internal sealed record JournalWrites(IReadOnlyList<(IPersistentRepresentation Ev
             }
         }
 
-        return new JournalWrites(events, results.DrainToImmutable());
+        return new JournalWriteBatch(events, results.DrainToImmutable());
     }
 }

@@ -10,13 +10,13 @@ namespace Hyperspace.Actors.Persistence.SharedTables;
 /// <param name="Name">The name of the table.</param>
 /// <param name="Key">The primary key columns, or <c>rowid</c> if the table has no primary key.</param>
 /// <param name="Values">The non-key columns.</param>
-internal sealed record TableShape(string Name, IReadOnlyList<string> Key, IReadOnlyList<string> Values)
+internal sealed record SqliteTableSchema(string Name, IReadOnlyList<string> Key, IReadOnlyList<string> Values)
 {
     /// <summary>All columns, starting with the key columns.</summary>
     public IEnumerable<string> Columns => Key.Concat(Values);
 
     /// <summary>Reads a table's columns from a SQLite file.</summary>
-    public static TableShape Of(SqliteConnection file, string table)
+    public static SqliteTableSchema Load(SqliteConnection file, string table)
     {
         using var command = file.Command("SELECT name, pk FROM pragma_table_info($table) ORDER BY pk, cid", ("$table", table));
         using var column = command.ExecuteReader();
@@ -26,17 +26,17 @@ internal sealed record TableShape(string Name, IReadOnlyList<string> Key, IReadO
             (column.GetInt32(1) > 0 ? key : values).Add(column.GetString(0));
         }
 
-        return new TableShape(table, key.Count > 0 ? key : ["rowid"], values);
+        return new SqliteTableSchema(table, key.Count > 0 ? key : ["rowid"], values);
     }
 
     /// <summary>Computes a row's id in the database by hashing its key. Keys can have any length, but PostgreSQL index entries cannot.</summary>
-    public static byte[] IdOf(StoredRow row) => SHA256.HashData(KeyOf(row).ToByteArray());
+    public static byte[] ComputeRowId(StoredRow row) => SHA256.HashData(ToKeyOnlyRow(row).ToByteArray());
 
     /// <summary>Returns a copy of a row that contains only the key columns.</summary>
-    public static StoredRow KeyOf(StoredRow row) => new() { Table = row.Table, Key = { row.Key } };
+    public static StoredRow ToKeyOnlyRow(StoredRow row) => new() { Table = row.Table, Key = { row.Key } };
 
     /// <summary>Converts a stored value to a SQLite parameter value.</summary>
-    public static object? ValueOf(StoredValue? value) =>
+    public static object? ToSqliteValue(StoredValue? value) =>
         value?.ValueCase switch
         {
             StoredValue.ValueOneofCase.Integer => value.Integer,
@@ -51,11 +51,11 @@ internal sealed record TableShape(string Name, IReadOnlyList<string> Key, IReadO
         new()
         {
             Table = Name,
-            Key = { Key.Select((column, i) => Stored(column, reader.GetValue(i))) },
-            Values = { isDeleted ? [] : Values.Select((column, i) => Stored(column, reader.GetValue(Key.Count + i))) },
+            Key = { Key.Select((column, i) => ToStoredValue(column, reader.GetValue(i))) },
+            Values = { isDeleted ? [] : Values.Select((column, i) => ToStoredValue(column, reader.GetValue(Key.Count + i))) },
         };
 
-    private static StoredValue Stored(string column, object value) =>
+    private static StoredValue ToStoredValue(string column, object value) =>
         value switch
         {
             long integer => new() { Column = column, Integer = integer },

@@ -10,13 +10,13 @@ namespace Hyperspace.Actors.Persistence.Journal;
 /// <param name="isOnlyWriter">
 /// Whether this process is the only journal writer. False in a cluster, where another process may write under an id before its actor moves to this process.
 /// </param>
-internal sealed class UnwrittenJournals(bool isOnlyWriter) : IExtension
+internal sealed class NewPersistenceIds(bool isOnlyWriter) : IExtension
 {
     // Bounds the ids whose actors never started. The set is cleared when it reaches this size.
     private const int MaxIds = 10_000;
     private readonly ConcurrentDictionary<string, byte> _ids = new(StringComparer.Ordinal);
 
-    public static UnwrittenJournals Of(ActorSystem system) => system.WithExtension<UnwrittenJournals, Provider>();
+    public static NewPersistenceIds For(ActorSystem system) => system.WithExtension<NewPersistenceIds, Provider>();
 
     /// <summary>Registers an id that was just generated with enough randomness to be unique.</summary>
     public void Add(string persistenceId)
@@ -38,10 +38,10 @@ internal sealed class UnwrittenJournals(bool isOnlyWriter) : IExtension
     public bool Contains(string persistenceId) => _ids.ContainsKey(persistenceId);
 
     /// <summary>Removes an id, because events may be written under it from now on. Returns whether the id was known to have no events.</summary>
-    public bool Take(string persistenceId) => _ids.TryRemove(persistenceId, out _);
+    public bool TryRemove(string persistenceId) => _ids.TryRemove(persistenceId, out _);
 
-    private sealed class Provider : ExtensionIdProvider<UnwrittenJournals>
+    private sealed class Provider : ExtensionIdProvider<NewPersistenceIds>
     {
-        public override UnwrittenJournals CreateExtension(ExtendedActorSystem system) => new(!system.Settings.HasCluster);
+        public override NewPersistenceIds CreateExtension(ExtendedActorSystem system) => new(!system.Settings.HasCluster);
     }
 }

@@ -8,32 +8,32 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
 /// <summary>Manages the mirror files of all of a peer's stores while this process is not the leader. This type is not thread-safe.</summary>
-public sealed class Replicas
+public sealed class StoreMirrorSet
 {
-    private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(3);
     private readonly IReadOnlyList<SharedStore> _stores;
     private readonly string _dataDirectory;
-    private readonly Action<string> _tell;
+    private readonly Action<string> _log;
     private readonly Dictionary<string, StorePosition?> _positions = new(StringComparer.Ordinal);
 
-    internal Replicas(IReadOnlyList<SharedStore> stores, string dataDirectory, Action<string> tell) =>
-        (_stores, _dataDirectory, _tell) = (stores, dataDirectory, tell);
+    internal StoreMirrorSet(IReadOnlyList<SharedStore> stores, string dataDirectory, Action<string> log) =>
+        (_stores, _dataDirectory, _log) = (stores, dataDirectory, log);
 
     /// <summary>Keeps the mirrors synchronized with the database, so that a failover has to read only the last second of changes.</summary>
     /// <param name="database">The database to follow.</param>
-    /// <param name="enough">Stops following after the current read completes.</param>
+    /// <param name="stoppingToken">Stops following after the current read completes.</param>
     /// <param name="cancellationToken">Stops following immediately.</param>
-    public async Task FollowAsync(DatabaseOptions database, CancellationToken enough, CancellationToken cancellationToken)
+    public async Task FollowAsync(DatabaseOptions database, CancellationToken stoppingToken, CancellationToken cancellationToken)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(enough, cancellationToken);
-        string? told = null;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, cancellationToken);
+        string? lastError = null;
         while (!either.IsCancellationRequested)
         {
             try
             {
                 await Task.Run(() => CatchUp(database, cancellationToken), CancellationToken.None).ConfigureAwait(false);
-                told = null;
+                lastError = null;
             }
             catch (OperationCanceledException)
             {
@@ -42,14 +42,14 @@ public sealed class Replicas
             catch (Exception e)
             {
                 // No failure here is fatal for a follower. A failover catches up again and fails then if the problem persists.
-                if (told != e.Message)
+                if (lastError != e.Message)
                 {
-                    told = e.Message;
-                    _tell($"Failed to synchronize the peer's notes and runs from the database; retrying: {e.Message}");
+                    lastError = e.Message;
+                    _log($"Failed to synchronize the peer's notes and runs from the database; retrying: {e.Message}");
                 }
             }
 
-            await Task.Delay(Look, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -58,7 +58,7 @@ public sealed class Replicas
     /// </summary>
     /// <exception cref="DbException">The database is unavailable, or a file cannot be written.</exception>
     /// <exception cref="DatabaseException">A file is corrupt and the database has no copy of its rows.</exception>
-    public void TakeOver(DatabaseOptions database, CancellationToken cancellationToken)
+    public void PrepareForLeadership(DatabaseOptions database, CancellationToken cancellationToken)
     {
         CatchUp(database, cancellationToken);
         Write(_stores.Where(store => !_positions.ContainsKey(store.FileName)), database, cancellationToken);
@@ -71,21 +71,21 @@ public sealed class Replicas
     /// <exception cref="DbException">The database is unavailable, or a file cannot be written.</exception>
     internal void CatchUp(DatabaseOptions database, CancellationToken cancellationToken)
     {
-        var latest = RowTable.Positions(database.Url);
+        var latest = StoreRowTable.GetLatestPositions(database.Url);
         _positions.Keys.Except(latest.Keys).ToList().ForEach(gone => _positions.Remove(gone));
         foreach (var store in _stores.Where(store => latest.TryGetValue(store.FileName, out var at) && at != _positions.GetValueOrDefault(store.FileName)))
         {
-            var table = new RowTable(database, store.FileName);
-            if (TryRead(store, table, cancellationToken) is { } reason)
+            var table = new StoreRowTable(database, store.FileName);
+            if (Synchronize(store, table, cancellationToken) is { } reason)
             {
                 var path = Path.Combine(_dataDirectory, store.FileName);
                 var aside = string.Create(CultureInfo.InvariantCulture, $"{path}.{File.GetLastWriteTimeUtc(path):yyyyMMdd-HHmmss-fff}.aside");
                 SqliteFile.Move(path, aside);
-                _tell($"{store.FileName} {reason} and is being rebuilt from the database. The old file was moved to {aside}. "
+                _log($"{store.FileName} {reason} and is being rebuilt from the database. The old file was moved to {aside}. "
                     + $"Delete it once you have confirmed that no data is missing.");
-                if (TryRead(store, table, cancellationToken) is { } again)
+                if (Synchronize(store, table, cancellationToken) is { } secondReason)
                 {
-                    throw new DatabaseException($"{path} {again} immediately after being rebuilt. Check the disk.");
+                    throw new DatabaseException($"{path} {secondReason} immediately after being rebuilt. Check the disk.");
                 }
             }
         }
@@ -93,39 +93,39 @@ public sealed class Replicas
 
     /// <summary>Marks the files as standalone stores instead of mirrors, because they were written while the peer had no database.</summary>
     /// <exception cref="DatabaseException">A file is corrupt.</exception>
-    public void Detach() => ForEachFile(_stores, (_, replica) => replica.MoveNow(null));
+    public void Detach() => ForEachFile(_stores, (_, mirror) => mirror.CommitPosition(null));
 
     /// <summary>Replaces the contents of the stores in the database with the contents of the local files.</summary>
     /// <exception cref="DbException">The database is unavailable, or this process is no longer the leader.</exception>
     /// <exception cref="DatabaseException">A file is corrupt.</exception>
-    public void MoveInto(DatabaseOptions database, CancellationToken cancellationToken) => Write(_stores, database, cancellationToken);
+    public void MigrateToDatabase(DatabaseOptions database, CancellationToken cancellationToken) => Write(_stores, database, cancellationToken);
 
     private void Write(IEnumerable<SharedStore> stores, DatabaseOptions database, CancellationToken cancellationToken) =>
-        ForEachFile(stores, (store, replica) =>
+        ForEachFile(stores, (store, mirror) =>
         {
-            var count = Progress($"Writing {store.FileName} to the database", cancellationToken);
-            var rows = replica
-                .All()
+            var count = CreateProgressCounter($"Writing {store.FileName} to the database", cancellationToken);
+            var rows = mirror
+                .ReadAllRows()
                 .Select(row =>
                 {
                     count();
                     return row;
                 });
-            replica.MoveNow(new RowTable(database, store.FileName).Replace(rows));
+            mirror.CommitPosition(new StoreRowTable(database, store.FileName).Replace(rows));
         });
 
     /// <summary>Creates a callback that counts one row per call and periodically logs the total.</summary>
-    private Action Progress(string what, CancellationToken cancellationToken)
+    private Action CreateProgressCounter(string description, CancellationToken cancellationToken)
     {
-        var (rows, silence) = (0L, Stopwatch.StartNew());
+        var (rows, sinceLastLog) = (0L, Stopwatch.StartNew());
         return () =>
         {
             cancellationToken.ThrowIfCancellationRequested();
             rows++;
-            if (silence.Elapsed >= ProgressEvery)
+            if (sinceLastLog.Elapsed >= ProgressInterval)
             {
-                silence.Restart();
-                _tell(string.Create(CultureInfo.InvariantCulture, $"{what}: {rows:N0} rows so far."));
+                sinceLastLog.Restart();
+                _log(string.Create(CultureInfo.InvariantCulture, $"{description}: {rows:N0} rows so far."));
             }
         };
     }
@@ -134,42 +134,42 @@ public sealed class Replicas
     /// Updates a store's mirror from the database. Returns null on success. Otherwise leaves the file unchanged and returns a phrase that describes its
     /// problem.
     /// </summary>
-    private string? TryRead(SharedStore store, RowTable table, CancellationToken cancellationToken)
+    private string? Synchronize(SharedStore store, StoreRowTable table, CancellationToken cancellationToken)
     {
         try
         {
-            using var replica = Replica.Open(store, _dataDirectory);
+            using var mirror = StoreMirror.Open(store, _dataDirectory);
 
             // Check integrity only once. After that, this process makes all changes to the file itself.
-            if (!_positions.ContainsKey(store.FileName) && !replica.IsWhole())
+            if (!_positions.ContainsKey(store.FileName) && !mirror.CheckIntegrity())
             {
                 return "is corrupt";
             }
 
-            if (!(replica.Position is { } at && table.HasPassed(at)) && replica.All().Any())
+            if (!(mirror.Position is { } at && table.IsInHistory(at)) && mirror.ReadAllRows().Any())
             {
                 return "does not match the database's history";
             }
 
-            _positions[store.FileName] = table.Read(replica, Progress($"Reading {store.FileName} from the database", cancellationToken));
+            _positions[store.FileName] = table.SyncMirror(mirror, CreateProgressCounter($"Reading {store.FileName} from the database", cancellationToken));
             return null;
         }
-        catch (SqliteException e) when (SqliteFile.IsDamage(e))
+        catch (SqliteException e) when (SqliteFile.IsCorruption(e))
         {
             return "is corrupt";
         }
     }
 
-    private void ForEachFile(IEnumerable<SharedStore> stores, Action<SharedStore, Replica> action)
+    private void ForEachFile(IEnumerable<SharedStore> stores, Action<SharedStore, StoreMirror> action)
     {
         foreach (var store in stores.Where(store => File.Exists(Path.Combine(_dataDirectory, store.FileName))))
         {
             try
             {
-                using var replica = Replica.Open(store, _dataDirectory);
-                action(store, replica);
+                using var mirror = StoreMirror.Open(store, _dataDirectory);
+                action(store, mirror);
             }
-            catch (SqliteException e) when (SqliteFile.IsDamage(e))
+            catch (SqliteException e) when (SqliteFile.IsCorruption(e))
             {
                 throw new DatabaseException(
                     $"{Path.Combine(_dataDirectory, store.FileName)} is corrupt and cannot be migrated to the database. "
