@@ -52,14 +52,14 @@ public static class PeerExtensions
             time => new Dictionary<string, IRecordValidator> { [CapabilityRecordValidator.Namespace] = new CapabilityRecordValidator(time) },
             time => new Dictionary<string, TopicValidator>
             {
-                [Topics.Capabilities] = CapabilityGossip.Topic.Validator(time),
-                [Topics.TrajectoriesPrefix] = TrajectoryTopicValidator.Topic.Validator(time),
-                [Topics.Reputation] = Ratings.Topic.Validator(time),
-                [Topics.MatrixFeedback] = MatrixGossip.Topic.Validator(time),
-                [Topics.MatrixModel] = MatrixGossip.Topic.Validator(time),
-                [Topics.Memory] = ReplicaAnnouncements.Topic.Validator(time),
-                [Topics.TasksPrefix] = TaskOffers.Topic.Validator(time),
-                [Topics.Settlements] = SettlementRecords.Topic.Validator(time),
+                [Topics.Capabilities] = CapabilityGossip.Topic.CreateValidator(time),
+                [Topics.TrajectoriesPrefix] = TrajectoryTopicValidator.Topic.CreateValidator(time),
+                [Topics.Reputation] = Ratings.Topic.CreateValidator(time),
+                [Topics.MatrixFeedback] = MatrixGossip.Topic.CreateValidator(time),
+                [Topics.MatrixModel] = MatrixGossip.Topic.CreateValidator(time),
+                [Topics.Memory] = ReplicaAnnouncements.Topic.CreateValidator(time),
+                [Topics.TasksPrefix] = TaskOffers.Topic.CreateValidator(time),
+                [Topics.Settlements] = SettlementRecords.Topic.CreateValidator(time),
             }
         );
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) => builder

@@ -34,7 +34,7 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
         Command<FollowMessages.GetFollowStatus>(ask => Sender.Tell(new FollowMessages.FollowStatus(ask.TaskType, _followed.Contains(ask.TaskType))));
         Command<FollowMessages.PeerJoined>(joined =>
         {
-            if (_joinRateLimiter.Allows(joined.Peer.ToString(), time.GetUtcNow()))
+            if (_joinRateLimiter.TryAcquire(joined.Peer.ToString(), time.GetUtcNow()))
             {
                 SendToAll(taskType => new TaskTypeMessages.SyncWith(taskType, joined.Peer));
             }

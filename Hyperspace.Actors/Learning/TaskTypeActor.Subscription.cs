@@ -99,7 +99,7 @@ internal sealed partial class TaskTypeActor
     private void OnGossip(GossipReceived message)
     {
         var now = _services.Trajectories.Time.GetUtcNow();
-        if (message.Topic != _topic || TrajectoryTopicValidator.Topic.RecordOf(message, now) is not { } envelope)
+        if (message.Topic != _topic || TrajectoryTopicValidator.Topic.GetRecord(message, now) is not { } envelope)
         {
             // The topic validator normally rejects such messages and lowers the forwarder's score.
             _log.Debug("Dropped an invalid message from {0} on {1}.", message.From, message.Topic);
@@ -107,7 +107,7 @@ internal sealed partial class TaskTypeActor
         }
 
         // Messages over the rate limit are not lost, because anti-entropy fetches them later.
-        if (_rateLimiter.Allows(envelope.Author.ToString(), now))
+        if (_rateLimiter.TryAcquire(envelope.Author.ToString(), now))
         {
             if (envelope.Type == EnvelopeTypes.Trajectory)
             {

@@ -25,6 +25,6 @@ internal static class TaskTypeSync
             .ConfigureAwait(false);
         return status.IsFollowed
             ? await taskTypes.Ask<SetSyncReply>(new TaskTypeMessages.HandleSyncRequest(request), ReplyTimeout, cancellationToken).ConfigureAwait(false)
-            : SetReconciliation.AnswerOfEmpty(request);
+            : SetReconciliation.CreateEmptyReply(request);
     }
 }

@@ -239,7 +239,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     private void OnGossip(GossipReceived message)
     {
-        if (MatrixGossip.Topic.RecordOf(message, _services.Time.GetUtcNow()) is not { } record)
+        if (MatrixGossip.Topic.GetRecord(message, _services.Time.GetUtcNow()) is not { } record)
         {
             return;
         }

@@ -16,10 +16,10 @@ namespace Hyperspace.Actors.Replication;
 internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
 {
     // The next sync fetches any records beyond this limit.
-    private const int MaxWanted = 4096;
-    private const int MinRejected = 16_384;
-    private const int MaxBatch = 256;
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private const int MaxPendingRecords = 4096;
+    private const int MinRejectedIds = 16_384;
+    private const int MaxBatchSize = 256;
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ExpiryInterval = TimeSpan.FromHours(1);
 
     private readonly ReplicatedSet _set;
@@ -27,33 +27,33 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
     private readonly RecordStore _store;
     private readonly SyncSchedule _schedule = new();
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Queue<(SignedEnvelope Envelope, GossipReceived Message)> _gossiped = new();
-    private readonly AuthorRateLimiter _trusted;
-    private readonly AuthorRateLimiter _strangers;
+    private readonly Queue<(SignedEnvelope Envelope, GossipReceived Message)> _gossipQueue = new();
+    private readonly AuthorRateLimiter _trustedRateLimiter;
+    private readonly AuthorRateLimiter _untrustedRateLimiter;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private RejectedIds _rejected = RejectedIds.None(MinRejected);
-    private IDisposable? _observation;
-    private bool _merging;
+    private RecentIdSet _rejected = RecentIdSet.Empty(MinRejectedIds);
+    private IDisposable? _peerSubscription;
+    private bool _isMerging;
 
     public AntiEntropyActor(ReplicatedSet set, ReplicationServices services)
     {
         (_set, _services) = (set, services);
         _store = RecordStore.Open(services.DataDirectory, set.Name);
-        _trusted = set.Rate.OfTrusted();
-        _strangers = set.Rate.OfStrangers();
+        _trustedRateLimiter = set.RateLimit.CreateTrustedLimiter();
+        _untrustedRateLimiter = set.RateLimit.CreateUntrustedLimiter();
         Receive<GossipReceived>(OnGossip);
-        Receive<GossipMerged>(OnMerged);
-        Receive<SetSyncRequest>(request => Sender.Tell(SetReconciliation.Answer(request, _store.Ids(), _store.Find)));
-        Receive<NeighbourConnected>(connected => CompareWith(connected.Peer));
-        Receive<ComparisonDue>(_ => CompareWithRandomNeighbour());
-        Receive<GetIds>(_ => Sender.Tell(_store.Ids().With(_rejected.All)));
-        Receive<Merged>(merged =>
+        Receive<GossipMerged>(OnGossipMerged);
+        Receive<SetSyncRequest>(request => Sender.Tell(SetReconciliation.CreateReply(request, _store.GetIds(), _store.Find)));
+        Receive<NeighborConnected>(connected => SyncWith(connected.Peer));
+        Receive<SyncDue>(_ => SyncWithRandomNeighbor());
+        Receive<GetIds>(_ => Sender.Tell(_store.GetIds().Union(_rejected.All)));
+        Receive<SyncBatchMerged>(merged =>
         {
-            merged.Records.ToList().ForEach(Keep);
-            Reject(merged.Others);
+            merged.Records.ToList().ForEach(StoreRecord);
+            Reject(merged.InvalidIds);
             Sender.Tell(Akka.Done.Instance);
         });
-        Receive<Compared>(OnCompared);
+        Receive<SyncCompleted>(OnSyncCompleted);
         Receive<Expire>(_ => _store.Expire(services.Time.GetUtcNow() - set.MaxAge));
         Receive<GossipSubscribed>(_ => { });
     }
@@ -63,19 +63,19 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
     protected override void PreStart()
     {
         _services.Gossip.Tell(new GossipCommands.Subscribe(_set.Topic, IncludeLocal: true));
-        _observation = _services.Network.Observe(new Neighbours(Self));
+        _peerSubscription = _services.Network.Observe(new PeerObserver(Self));
         foreach (var peer in _services.Network.ConnectedPeers)
         {
-            CompareWith(peer);
+            SyncWith(peer);
         }
 
         Timers.StartPeriodicTimer(nameof(Expire), Expire.Instance, TimeSpan.Zero, ExpiryInterval);
-        ScheduleComparison();
+        ScheduleSync();
     }
 
     protected override void PostStop()
     {
-        _observation?.Dispose();
+        _peerSubscription?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
         _store.Dispose();
@@ -85,7 +85,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
     {
         var now = _services.Time.GetUtcNow();
         var envelope = (message.Record as ISignedRecord)?.Envelope ?? SignedEnvelope.OpenAsSigned(message.Data, out _);
-        if (envelope is null || !_set.Fits(envelope, now))
+        if (envelope is null || !_set.IsAcceptable(envelope, now))
         {
             return;
         }
@@ -93,35 +93,35 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         if (message.From.Length == 0)
         {
             // The local consumer published this record, so it is already merged.
-            Keep(envelope);
+            StoreRecord(envelope);
             return;
         }
 
         // A later sync fetches any record that is dropped here.
         var author = envelope.Author.ToString();
-        if (_gossiped.Count < MaxWanted && (_services.IsTrusted(author) ? _trusted : _strangers).Allows(author, now))
+        if (_gossipQueue.Count < MaxPendingRecords && (_services.IsTrusted(author) ? _trustedRateLimiter : _untrustedRateLimiter).TryAcquire(author, now))
         {
-            _gossiped.Enqueue((envelope, message));
+            _gossipQueue.Enqueue((envelope, message));
             MergeNext();
         }
     }
 
     private void MergeNext()
     {
-        if (_merging || _gossiped.Count == 0)
+        if (_isMerging || _gossipQueue.Count == 0)
         {
             return;
         }
 
-        _merging = true;
+        _isMerging = true;
         var batch = new List<(SignedEnvelope Envelope, GossipReceived Message)>();
-        while (batch.Count < MaxBatch && _gossiped.TryDequeue(out var next))
+        while (batch.Count < MaxBatchSize && _gossipQueue.TryDequeue(out var next))
         {
             batch.Add(next);
         }
 
         var records = batch.ConvertAll(next => next.Envelope);
-        _set.Consumer.Ask<object>(new GossipBatch(batch.ConvertAll(next => next.Message)), Timeout, _stopping.Token)
+        _set.Consumer.Ask<object>(new GossipBatch(batch.ConvertAll(next => next.Message)), AskTimeout, _stopping.Token)
             .PipeTo(
                 Self,
                 success: reply => new GossipMerged(records, reply is Akka.Done ? null : (reply as Refusal)?.Message ?? "unexpected reply"),
@@ -129,12 +129,12 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
             );
     }
 
-    private void OnMerged(GossipMerged merged)
+    private void OnGossipMerged(GossipMerged merged)
     {
-        _merging = false;
+        _isMerging = false;
         if (merged.Failure is null)
         {
-            merged.Records.ForEach(Keep);
+            merged.Records.ForEach(StoreRecord);
         }
         else
         {
@@ -144,66 +144,66 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         MergeNext();
     }
 
-    private void Keep(SignedEnvelope envelope) => Reject(_store.Put(envelope, _services.IsTrusted(envelope.Author.ToString())));
+    private void StoreRecord(SignedEnvelope envelope) => Reject(_store.Put(envelope, _services.IsTrusted(envelope.Author.ToString())));
 
     private void Reject(IReadOnlyList<string> ids)
     {
         if (ids.Count > 0)
         {
-            _rejected = _rejected.Add(IdSet.Of(ids.Select(Convert.FromHexString)));
+            _rejected = _rejected.Add(IdSet.Create(ids.Select(Convert.FromHexString)));
         }
     }
 
-    private void CompareWith(PeerId peer)
+    private void SyncWith(PeerId peer)
     {
         _schedule.Add(peer);
-        CompareNext();
+        StartNextSync();
     }
 
-    private void CompareWithRandomNeighbour()
+    private void SyncWithRandomNeighbor()
     {
         if (_services.Network.ConnectedPeers.ToArray() is { Length: > 0 } peers)
         {
-            CompareWith(peers[_services.Random.Next(peers.Length)]);
+            SyncWith(peers[_services.Random.Next(peers.Length)]);
         }
 
-        ScheduleComparison();
+        ScheduleSync();
     }
 
-    private void ScheduleComparison() =>
-        Timers.StartSingleTimer(nameof(ComparisonDue), ComparisonDue.Instance, _services.SyncInterval * (0.5 + _services.Random.NextDouble()));
+    private void ScheduleSync() =>
+        Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, _services.SyncInterval * (0.5 + _services.Random.NextDouble()));
 
-    private void CompareNext()
+    private void StartNextSync()
     {
         if (_schedule.Begin() is { } peer)
         {
-            CompareAsync(peer, Self, _stopping.Token)
-                .PipeTo(Self, success: failure => new Compared(peer, failure), failure: e => new Compared(peer, e.Message));
+            SyncAsync(peer, Self, _stopping.Token)
+                .PipeTo(Self, success: failure => new SyncCompleted(peer, failure), failure: e => new SyncCompleted(peer, e.Message));
         }
     }
 
     // Runs outside the actor's message loop, so that the actor stays responsive during slow signature verification.
-    private async Task<string?> CompareAsync(PeerId peer, IActorRef self, CancellationToken cancellationToken)
+    private async Task<string?> SyncAsync(PeerId peer, IActorRef self, CancellationToken cancellationToken)
     {
-        var own = await self.Ask<IdSet>(GetIds.Instance, Timeout, cancellationToken).ConfigureAwait(false);
+        var localIds = await self.Ask<IdSet>(GetIds.Instance, AskTimeout, cancellationToken).ConfigureAwait(false);
         return await _services
-            .Neighbours.PullAsync(
+            .Sync.PullAsync(
                 peer,
-                new SetReconciliation(_set.Name, own, MaxWanted),
-                async (envelopes, wasWanted) =>
+                new SetReconciliation(_set.Name, localIds, MaxPendingRecords),
+                async (envelopes, wasRequested) =>
                 {
                     var now = _services.Time.GetUtcNow();
                     var wanted = envelopes
                         .Select(bytes => SignedEnvelope.OpenAsSigned(bytes, out _))
                         .OfType<SignedEnvelope>()
-                        .Where(e => wasWanted(e.Id))
-                        .ToLookup(e => _set.Fits(e, now));
+                        .Where(e => wasRequested(e.Id))
+                        .ToLookup(e => _set.IsAcceptable(e, now));
                     var records = wanted[true].OrderBy(e => e.Time.WallMs).ToList();
 
                     // Store records only after they are merged, because a stored record is never requested again.
                     var missed = new GossipBatch([.. records.Select(e => new GossipReceived(_set.Topic, e.Author.ToString(), e.Bytes.ToArray()))]);
-                    return (records.Count == 0 || await _set.Consumer.Ask<object>(missed, Timeout, cancellationToken).ConfigureAwait(false) is Akka.Done)
-                        && await self.Ask<object>(new Merged(records, [.. wanted[false].Select(e => e.Id)]), Timeout, cancellationToken).ConfigureAwait(false)
+                    return (records.Count == 0 || await _set.Consumer.Ask<object>(missed, AskTimeout, cancellationToken).ConfigureAwait(false) is Akka.Done)
+                        && await self.Ask<object>(new SyncBatchMerged(records, [.. wanted[false].Select(e => e.Id)]), AskTimeout, cancellationToken).ConfigureAwait(false)
                             is Akka.Done;
                 },
                 cancellationToken
@@ -211,33 +211,33 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
             .ConfigureAwait(false);
     }
 
-    private void OnCompared(Compared compared)
+    private void OnSyncCompleted(SyncCompleted completed)
     {
         _schedule.End();
-        if (compared.Failure is not null)
+        if (completed.Failure is not null)
         {
-            _log.Info("Sync of {0} with peer {1} did not complete: {2}", _set.Name, compared.Peer, compared.Failure);
+            _log.Info("Sync of {0} with peer {1} did not complete: {2}", _set.Name, completed.Peer, completed.Failure);
         }
 
-        CompareNext();
+        StartNextSync();
     }
 
-    private sealed record NeighbourConnected(PeerId Peer);
+    private sealed record NeighborConnected(PeerId Peer);
 
     private sealed record GossipMerged(List<SignedEnvelope> Records, string? Failure);
 
-    private sealed record Merged(IReadOnlyList<SignedEnvelope> Records, IReadOnlyList<string> Others);
+    private sealed record SyncBatchMerged(IReadOnlyList<SignedEnvelope> Records, IReadOnlyList<string> InvalidIds);
 
-    private sealed record Compared(PeerId Peer, string? Failure);
+    private sealed record SyncCompleted(PeerId Peer, string? Failure);
 
     private sealed class GetIds
     {
         public static GetIds Instance { get; } = new();
     }
 
-    private sealed class ComparisonDue
+    private sealed class SyncDue
     {
-        public static ComparisonDue Instance { get; } = new();
+        public static SyncDue Instance { get; } = new();
     }
 
     private sealed class Expire
@@ -245,9 +245,9 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         public static Expire Instance { get; } = new();
     }
 
-    private sealed class Neighbours(IActorRef actor) : ISwitchObserver
+    private sealed class PeerObserver(IActorRef actor) : ISwitchObserver
     {
-        public void PeerIdentified(PeerRecord peer) => actor.Tell(new NeighbourConnected(peer.Peer));
+        public void PeerIdentified(PeerRecord peer) => actor.Tell(new NeighborConnected(peer.Peer));
 
         public void PeerDisconnected(PeerId peer) { }
     }

@@ -6,19 +6,19 @@ namespace Hyperspace.Actors.Replication;
 internal sealed class AuthorRateLimiter(int perWindow, TimeSpan window, int maxAuthors)
 {
     private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
-    private DateTimeOffset _windowEnds = DateTimeOffset.MinValue;
+    private DateTimeOffset _windowEnd = DateTimeOffset.MinValue;
 
     /// <summary>
     /// Counts one message. Returns false if the author has reached its limit for the current window, or if the author is new and the maximum number of authors
     /// is reached.
     /// </summary>
-    public bool Allows(string author, DateTimeOffset now)
+    public bool TryAcquire(string author, DateTimeOffset now)
     {
         // Also reset if the clock moved backward. Otherwise the window would last until the clock caught up.
-        if (now >= _windowEnds || now < _windowEnds - window)
+        if (now >= _windowEnd || now < _windowEnd - window)
         {
             _counts.Clear();
-            _windowEnds = now + window;
+            _windowEnd = now + window;
         }
 
         var count = _counts.GetValueOrDefault(author);

@@ -10,19 +10,19 @@ internal static class FairShare
     /// <summary>Returns all items in retention order, with the first item to evict at the end.</summary>
     /// <param name="items">The items, which must be distinct according to <paramref name="bestFirst"/>.</param>
     /// <param name="bestFirst">A total order that puts the best item first.</param>
-    /// <param name="shares">The functions that return an item's group, from outermost to innermost (for example, author and then goal).</param>
-    public static IReadOnlyList<T> Order<T>(IEnumerable<T> items, IComparer<T> bestFirst, params ReadOnlySpan<Func<T, string>> shares)
+    /// <param name="keySelectors">The functions that return an item's group, from outermost to innermost (for example, author and then goal).</param>
+    public static IReadOnlyList<T> Order<T>(IEnumerable<T> items, IComparer<T> bestFirst, params ReadOnlySpan<Func<T, string>> keySelectors)
     {
         var ranked = items.Select(item => new Ranked<T>(item, [])).ToList();
         var comparer = Comparer<Ranked<T>>.Create((a, b) => a.CompareTo(b, bestFirst));
         ranked.Sort(comparer);
-        for (var depth = shares.Length; depth > 0; depth--)
+        for (var depth = keySelectors.Length; depth > 0; depth--)
         {
             // The inner ranks stay in the sort key after the new rank. This is required for the order to be monotonic under insertion.
             var next = new Dictionary<string, int>(StringComparer.Ordinal);
             foreach (var entry in ranked)
             {
-                var share = PathOf(entry.Item, shares[..depth]);
+                var share = BuildKey(entry.Item, keySelectors[..depth]);
                 var rank = next.GetValueOrDefault(share);
                 next[share] = rank + 1;
                 entry.Ranks.Insert(0, rank);
@@ -34,10 +34,10 @@ internal static class FairShare
         return ranked.ConvertAll(entry => entry.Item);
     }
 
-    private static string PathOf<T>(T item, ReadOnlySpan<Func<T, string>> shares)
+    private static string BuildKey<T>(T item, ReadOnlySpan<Func<T, string>> keySelectors)
     {
         var path = "";
-        foreach (var share in shares)
+        foreach (var share in keySelectors)
         {
             path += share(item) + '\n';
         }

@@ -11,7 +11,7 @@ internal sealed class IdSet
     public const int IdBytes = 32;
 
     /// <summary>The maximum number of ids that a range lists individually. A larger range is described by its buckets.</summary>
-    public const int MaxListed = 128;
+    public const int MaxListedIds = 128;
 
     private const int FingerprintBytes = 16;
     private readonly byte[] _ids;
@@ -26,7 +26,7 @@ internal sealed class IdSet
 
     /// <summary>Creates a set from ids, removing duplicates.</summary>
     /// <param name="ids">The ids, each 32 bytes long, in any order.</param>
-    public static IdSet Of(IEnumerable<byte[]> ids)
+    public static IdSet Create(IEnumerable<byte[]> ids)
     {
         var sorted = ids.ToList();
         sorted.Sort((a, b) => a.AsSpan().SequenceCompareTo(b));
@@ -45,10 +45,10 @@ internal sealed class IdSet
 
     /// <summary>Creates a set from a buffer of sorted ids, without copying the buffer.</summary>
     /// <param name="ids">The concatenated 32-byte ids, sorted and distinct. Do not modify the array afterward.</param>
-    public static IdSet OfSorted(byte[] ids) => new(ids);
+    public static IdSet FromSorted(byte[] ids) => new(ids);
 
     /// <summary>Returns the union of this set and another set.</summary>
-    public IdSet With(IdSet other)
+    public IdSet Union(IdSet other)
     {
         if (other.Count == 0)
         {
@@ -79,16 +79,16 @@ internal sealed class IdSet
     /// <summary>Returns true if the set contains the id.</summary>
     public bool Contains(ReadOnlySpan<byte> id)
     {
-        var at = FirstFrom(id);
+        var at = LowerBound(id);
         return at < Count && IdAt(at).SequenceEqual(id);
     }
 
     /// <summary>Describes the range of ids that start with a prefix. A small range lists its ids, and a large range lists its buckets.</summary>
     public IdRange Describe(ReadOnlySpan<byte> prefix)
     {
-        var (start, end) = RangeOf(prefix);
-        var range = new IdRange { Count = (uint)(end - start), Fingerprint = Fingerprint(start, end) };
-        if (end - start <= MaxListed || prefix.Length >= IdBytes)
+        var (start, end) = GetRange(prefix);
+        var range = new IdRange { Count = (uint)(end - start), Fingerprint = ComputeFingerprint(start, end) };
+        if (end - start <= MaxListedIds || prefix.Length >= IdBytes)
         {
             for (var i = start; i < end; i++)
             {
@@ -101,13 +101,13 @@ internal sealed class IdSet
         for (var i = start; i < end; )
         {
             var next = IdAt(i)[prefix.Length];
-            var (_, last) = RangeOf([.. prefix, next]);
+            var (_, last) = GetRange([.. prefix, next]);
             range.Buckets.Add(
                 new IdBucket
                 {
                     Byte = next,
                     Count = (uint)(last - i),
-                    Fingerprint = Fingerprint(i, last),
+                    Fingerprint = ComputeFingerprint(i, last),
                 }
             );
             i = last;
@@ -119,24 +119,24 @@ internal sealed class IdSet
     /// <summary>Returns true if this set's range for the prefix has the given count and fingerprint.</summary>
     public bool HasSameRange(ReadOnlySpan<byte> prefix, uint count, ByteString fingerprint)
     {
-        var (start, end) = RangeOf(prefix);
-        return end - start == count && Fingerprint(start, end).Equals(fingerprint);
+        var (start, end) = GetRange(prefix);
+        return end - start == count && ComputeFingerprint(start, end).Equals(fingerprint);
     }
 
     private ReadOnlySpan<byte> IdAt(int index) => _ids.AsSpan(index * IdBytes, IdBytes);
 
-    private (int Start, int End) RangeOf(ReadOnlySpan<byte> prefix)
+    private (int Start, int End) GetRange(ReadOnlySpan<byte> prefix)
     {
-        var start = FirstFrom(prefix);
+        var start = LowerBound(prefix);
         Span<byte> last = stackalloc byte[IdBytes];
         last.Fill(0xff);
         prefix.CopyTo(last);
-        var end = FirstFrom(last);
+        var end = LowerBound(last);
         return (start, end < Count && IdAt(end).SequenceEqual(last) ? end + 1 : end);
     }
 
     /// <summary>Returns the index of the first id that is greater than or equal to the bound.</summary>
-    private int FirstFrom(ReadOnlySpan<byte> bound)
+    private int LowerBound(ReadOnlySpan<byte> bound)
     {
         var (low, high) = (0, Count);
         while (low < high)
@@ -156,6 +156,6 @@ internal sealed class IdSet
     }
 
     // Use a hash instead of a sum, so that an attacker cannot choose ids that give two different ranges the same fingerprint.
-    private ByteString Fingerprint(int start, int end) =>
+    private ByteString ComputeFingerprint(int start, int end) =>
         ByteString.CopyFrom(SHA256.HashData(_ids.AsSpan(start * IdBytes, (end - start) * IdBytes)), 0, FingerprintBytes);
 }

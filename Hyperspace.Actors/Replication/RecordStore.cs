@@ -5,17 +5,17 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Stores the signed records of one set unchanged, so that they can be served to neighbors. The store holds up to <see cref="MaxTrusted"/> records from trusted
-/// authors and <see cref="MaxOthers"/> from other authors. Eviction keeps every author's newest record before any author's second-newest. A lost store is
+/// Stores the signed records of one set unchanged, so that they can be served to neighbors. The store holds up to <see cref="MaxTrustedRecords"/> records from trusted
+/// authors and <see cref="MaxUntrustedRecords"/> from other authors. Eviction keeps every author's newest record before any author's second-newest. A lost store is
 /// restored from neighbors. This type is not thread-safe.
 /// </summary>
 internal sealed class RecordStore : IDisposable
 {
     /// <summary>The maximum number of records from trusted authors. This equals the number of ratings that a peer retains.</summary>
-    public const int MaxTrusted = 16_384;
+    public const int MaxTrustedRecords = 16_384;
 
     /// <summary>The maximum number of records from untrusted authors. The limit is low because identities are free to create.</summary>
-    public const int MaxOthers = 1024;
+    public const int MaxUntrustedRecords = 1024;
 
     private const string Schema = """
         CREATE TABLE IF NOT EXISTS records (
@@ -23,7 +23,7 @@ internal sealed class RecordStore : IDisposable
         """;
 
     // A limit can be exceeded temporarily by one eighth.
-    private const int Slack = 8;
+    private const int SlackDivisor = 8;
 
     private readonly SqliteConnection _connection;
     private readonly Dictionary<bool, int> _counts = [];
@@ -75,12 +75,12 @@ internal sealed class RecordStore : IDisposable
             ("$trusted", isTrusted ? 1 : 0),
             ("$bytes", record.Bytes.ToArray())
         );
-        var most = isTrusted ? MaxTrusted : MaxOthers;
+        var limit = isTrusted ? MaxTrustedRecords : MaxUntrustedRecords;
         var count = _counts.GetValueOrDefault(isTrusted) + added;
         _counts[isTrusted] = count;
 
         // Evict in batches, because each eviction ranks all records.
-        return count > most + (most / Slack) ? Cut(isTrusted, most) : [];
+        return count > limit + (limit / SlackDivisor) ? Evict(isTrusted, limit) : [];
     }
 
     /// <summary>Deletes the records that were signed before the given time.</summary>
@@ -99,7 +99,7 @@ internal sealed class RecordStore : IDisposable
     }
 
     /// <summary>Returns the ids of all stored records.</summary>
-    public IdSet Ids()
+    public IdSet GetIds()
     {
         using var command = _connection.Command("SELECT id FROM records ORDER BY id");
         using var reader = command.ExecuteReader();
@@ -109,7 +109,7 @@ internal sealed class RecordStore : IDisposable
             ids.Write(reader.GetFieldValue<byte[]>(0));
         }
 
-        return IdSet.OfSorted(ids.ToArray());
+        return IdSet.FromSorted(ids.ToArray());
     }
 
     /// <summary>
@@ -145,7 +145,7 @@ internal sealed class RecordStore : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _connection.Dispose();
 
-    private List<string> Cut(bool isTrusted, int most)
+    private List<string> Evict(bool isTrusted, int limit)
     {
         using var command = _connection.Command(
             """
@@ -156,16 +156,16 @@ internal sealed class RecordStore : IDisposable
             RETURNING id
             """,
             ("$trusted", isTrusted ? 1 : 0),
-            ("$most", most)
+            ("$most", limit)
         );
         using var reader = command.ExecuteReader();
-        var gone = new List<string>();
+        var evicted = new List<string>();
         while (reader.Read())
         {
-            gone.Add(Convert.ToHexStringLower(reader.GetFieldValue<byte[]>(0)));
+            evicted.Add(Convert.ToHexStringLower(reader.GetFieldValue<byte[]>(0)));
         }
 
-        _counts[isTrusted] -= gone.Count;
-        return gone;
+        _counts[isTrusted] -= evicted.Count;
+        return evicted;
     }
 }

@@ -21,7 +21,7 @@ public sealed class RecordTopic<T>(RecordReader<T> read)
     where T : class
 {
     /// <summary>Creates the validator for the topics.</summary>
-    public TopicValidator Validator(TimeProvider time) =>
+    public TopicValidator CreateValidator(TimeProvider time) =>
         message =>
         {
             var verdict = read(message.Topic, message.Data, time.GetUtcNow(), out var record);
@@ -30,6 +30,6 @@ public sealed class RecordTopic<T>(RecordReader<T> read)
         };
 
     /// <summary>Returns the record in a received message, or null if the message does not contain a valid record.</summary>
-    public T? RecordOf(GossipReceived message, DateTimeOffset now) =>
+    public T? GetRecord(GossipReceived message, DateTimeOffset now) =>
         message.Record as T ?? (read(message.Topic, message.Data, now, out var record) == Validation.Accept ? record : null);
 }

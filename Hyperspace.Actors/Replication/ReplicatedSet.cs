@@ -7,8 +7,8 @@ namespace Hyperspace.Actors.Replication;
 /// <param name="Name">The name of the set, used in sync requests and as its file name.</param>
 /// <param name="Topic">The topic that carries all records of the set.</param>
 /// <param name="MaxAge">The maximum age of a record. Older records are rejected.</param>
-/// <param name="Fits">A predicate that returns whether a verified envelope is a record of this set and can still be accepted at the given time.</param>
-/// <param name="Rate">The rate limit for gossiped records.</param>
+/// <param name="IsAcceptable">A predicate that returns whether a verified envelope is a record of this set and can still be accepted at the given time.</param>
+/// <param name="RateLimit">The rate limit for gossiped records.</param>
 /// <param name="Consumer">
 /// The actor that merges the records, which it receives as <see cref="Contracts.Transport.GossipBatch"/>. A record is stored only after it is merged.
 /// </param>
@@ -16,26 +16,26 @@ internal sealed record ReplicatedSet(
     string Name,
     string Topic,
     TimeSpan MaxAge,
-    Func<SignedEnvelope, DateTimeOffset, bool> Fits,
-    GossipRate Rate,
+    Func<SignedEnvelope, DateTimeOffset, bool> IsAcceptable,
+    GossipRateLimit RateLimit,
     IActorRef Consumer
 );
 
 /// <summary>The number of gossiped records that are accepted per minute. A later sync fetches the records that exceed the limit.</summary>
-/// <param name="PerTrusted">The limit for each trusted author.</param>
-/// <param name="PerStranger">The limit for each untrusted author.</param>
-internal sealed record GossipRate(int PerTrusted, int PerStranger)
+/// <param name="PerTrustedAuthor">The limit for each trusted author.</param>
+/// <param name="PerUntrustedAuthor">The limit for each untrusted author.</param>
+internal sealed record GossipRateLimit(int PerTrustedAuthor, int PerUntrustedAuthor)
 {
-    private const int MaxTrusted = 1024;
+    private const int MaxTrustedAuthors = 1024;
 
     // Kept low, because identities are free to create.
-    private const int MaxStrangers = 256;
+    private const int MaxUntrustedAuthors = 256;
 
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 
     /// <summary>Creates the rate limiter for trusted authors.</summary>
-    public AuthorRateLimiter OfTrusted() => new(PerTrusted, Window, MaxTrusted);
+    public AuthorRateLimiter CreateTrustedLimiter() => new(PerTrustedAuthor, Window, MaxTrustedAuthors);
 
     /// <summary>Creates the rate limiter for untrusted authors.</summary>
-    public AuthorRateLimiter OfStrangers() => new(PerStranger, Window, MaxStrangers);
+    public AuthorRateLimiter CreateUntrustedLimiter() => new(PerUntrustedAuthor, Window, MaxUntrustedAuthors);
 }

@@ -14,7 +14,7 @@ namespace Hyperspace.Actors.Replication;
 /// <summary>Extension methods that add replicated sets to a peer.</summary>
 internal static class ReplicationExtensions
 {
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>
     /// Keeps sets of gossiped records in sync among neighbors, and registers the handler for <c>records.sync</c>. Call this method after the consuming actors
@@ -61,8 +61,8 @@ internal static class ReplicationExtensions
                     // A set that this peer does not store, such as settlements on a light peer, is reported as empty.
                     (request, cancellationToken) =>
                         actors.TryGetValue(request.Set, out var actor)
-                            ? actor.Ask<SetSyncReply>(request, AnswerTimeout, cancellationToken)
-                            : Task.FromResult(SetReconciliation.AnswerOfEmpty(request))
+                            ? actor.Ask<SetSyncReply>(request, ReplyTimeout, cancellationToken)
+                            : Task.FromResult(SetReconciliation.CreateEmptyReply(request))
                 );
                 rpc.Handle(RpcMethods.RecordsSync, service.Serve);
             }

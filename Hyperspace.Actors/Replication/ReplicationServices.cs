@@ -14,7 +14,7 @@ internal interface ISignedRecord
 /// <summary>The dependencies that all replicated sets of a peer share.</summary>
 /// <param name="DataDirectory">The directory in which the sets are stored, or null to store them in memory.</param>
 /// <param name="Network">The switch that provides the connected peers.</param>
-/// <param name="Neighbours">The client that syncs with neighbors.</param>
+/// <param name="Sync">The client that syncs with neighbors.</param>
 /// <param name="Gossip">The gossip actor.</param>
 /// <param name="IsTrusted">A predicate that returns whether an author is trusted. Records from trusted authors have a separate quota.</param>
 /// <param name="SyncInterval">The average interval between syncs with a random neighbor.</param>
@@ -23,7 +23,7 @@ internal interface ISignedRecord
 internal sealed record ReplicationServices(
     string? DataDirectory,
     ISwitch Network,
-    SyncClient Neighbours,
+    SyncClient Sync,
     IActorRef Gossip,
     Func<string, bool> IsTrusted,
     TimeSpan SyncInterval,

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Replication;
 /// The state machine for one sync with a neighbor. It produces requests and processes replies until all missing records have been requested or a limit is
 /// reached. Ranges with equal fingerprints are skipped, and other ranges are subdivided one prefix byte at a time. This type does no I/O.
 /// </summary>
-internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = SetReconciliation.MaxEnvelopes)
+internal sealed class SetReconciliation(string set, IdSet localIds, int maxRequestedIds = SetReconciliation.MaxEnvelopes)
 {
     /// <summary>The maximum number of prefixes in a request.</summary>
     public const int MaxPrefixes = 256;
@@ -35,26 +35,26 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
     private readonly Queue<byte[]> _wanted = new();
     private readonly HashSet<string> _requested = new(StringComparer.Ordinal);
     private SetSyncRequest? _pending;
-    private int _requests;
+    private int _requestCount;
 
     /// <summary>The reason that the sync was aborted, or null if it was not aborted.</summary>
     public string? Failure { get; private set; }
 
     /// <summary>The number of records found missing so far, including records that have since been fetched.</summary>
-    public int Missing => _requested.Count;
+    public int MissingCount => _requested.Count;
 
     /// <summary>The number of missing records that the neighbor has looked up so far.</summary>
-    public int Fetched => _requested.Count - _wanted.Count;
+    public int FetchedCount => _requested.Count - _wanted.Count;
 
     /// <summary>Returns the next request to send, or null if the sync is finished or aborted.</summary>
-    public SetSyncRequest? Next()
+    public SetSyncRequest? NextRequest()
     {
         if (Failure is not null || (_prefixes.Count == 0 && _wanted.Count == 0))
         {
             return null;
         }
 
-        if (++_requests > MaxRequests)
+        if (++_requestCount > MaxRequests)
         {
             Failure = $"the sync did not finish within {MaxRequests} requests";
             return null;
@@ -74,10 +74,10 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
     }
 
     /// <summary>
-    /// Processes the reply to the last request. The caller handles the reply's envelopes and must accept only those for which <see cref="WasWanted"/> returns
+    /// Processes the reply to the last request. The caller handles the reply's envelopes and must accept only those for which <see cref="WasRequested"/> returns
     /// true.
     /// </summary>
-    public void Take(SetSyncReply reply)
+    public void Process(SetSyncReply reply)
     {
         var pending = _pending ?? throw new InvalidOperationException("Received a reply while no request is pending.");
         _pending = null;
@@ -99,17 +99,17 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
 
         foreach (var range in reply.Ranges)
         {
-            Take(_prefixes.Dequeue(), range);
+            Process(_prefixes.Dequeue(), range);
         }
 
         Failure ??= _prefixes.Count > MaxQueuedPrefixes ? "the peer's ids are split into too many ranges" : null;
     }
 
     /// <summary>Returns true if this sync requested the envelope with the given id.</summary>
-    public bool WasWanted(string id) => _requested.Contains(id);
+    public bool WasRequested(string id) => _requested.Contains(id);
 
     /// <summary>Adds the ranges for the requested prefixes to a reply, up to the reply size limit.</summary>
-    public static void Describe(IdSet ids, SetSyncRequest request, SetSyncReply reply)
+    public static void AddRanges(IdSet ids, SetSyncRequest request, SetSyncReply reply)
     {
         var bytes = 0;
         foreach (var prefix in request.Prefixes)
@@ -129,14 +129,14 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
     /// <param name="request">The request, which must be valid.</param>
     /// <param name="ids">The ids in the local set.</param>
     /// <param name="find">A function that finds the requested records up to a size limit, and also returns the number of ids that it looked up.</param>
-    public static SetSyncReply Answer(
+    public static SetSyncReply CreateReply(
         SetSyncRequest request,
         IdSet ids,
         Func<IReadOnlyList<byte[]>, int, (IReadOnlyList<SignedEnvelope> Found, int LookedFor)> find
     )
     {
         var reply = new SetSyncReply();
-        Describe(ids, request, reply);
+        AddRanges(ids, request, reply);
         if (request.Want.Count > 0)
         {
             var (found, lookedFor) = find([.. request.Want.Select(id => id.ToByteArray())], MaxReplyBytes);
@@ -148,7 +148,7 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
     }
 
     /// <summary>Creates the reply of a peer that has no records in the set.</summary>
-    public static SetSyncReply AnswerOfEmpty(SetSyncRequest request) => Answer(request, IdSet.Empty, (ids, _) => ([], ids.Count));
+    public static SetSyncReply CreateEmptyReply(SetSyncRequest request) => CreateReply(request, IdSet.Empty, (ids, _) => ([], ids.Count));
 
     /// <summary>Returns true if the request is well-formed and within the limits. The set name is not checked.</summary>
     public static bool IsValid(SetSyncRequest request) =>
@@ -161,9 +161,9 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
 
     private static ByteString UnsafeWrap(byte[] bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 
-    private void Take(byte[] prefix, IdRange range)
+    private void Process(byte[] prefix, IdRange range)
     {
-        if (own.HasSameRange(prefix, range.Count, range.Fingerprint))
+        if (localIds.HasSameRange(prefix, range.Count, range.Fingerprint))
         {
             return;
         }
@@ -173,8 +173,8 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
             if (
                 id.Length == IdSet.IdBytes
                 && id.Span.StartsWith(prefix)
-                && !own.Contains(id.Span)
-                && _requested.Count < maxWanted
+                && !localIds.Contains(id.Span)
+                && _requested.Count < maxRequestedIds
                 && _requested.Add(Convert.ToHexStringLower(id.Span))
             )
             {
@@ -197,10 +197,10 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
             }
 
             last = (int)bucket.Byte;
-            byte[] part = [.. prefix, (byte)bucket.Byte];
-            if (bucket.Count > 0 && _requested.Count < maxWanted && !own.HasSameRange(part, bucket.Count, bucket.Fingerprint))
+            byte[] childPrefix = [.. prefix, (byte)bucket.Byte];
+            if (bucket.Count > 0 && _requested.Count < maxRequestedIds && !localIds.HasSameRange(childPrefix, bucket.Count, bucket.Fingerprint))
             {
-                _prefixes.Enqueue(part);
+                _prefixes.Enqueue(childPrefix);
             }
         }
     }

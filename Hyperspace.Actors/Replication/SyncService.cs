@@ -7,12 +7,12 @@ namespace Hyperspace.Actors.Replication;
 /// <summary>Serves sync requests from neighbors, with a limit on concurrent requests.</summary>
 /// <param name="parser">The request parser.</param>
 /// <param name="isValid">A predicate that validates a request.</param>
-/// <param name="answer">The function that produces the reply to a request.</param>
+/// <param name="handler">The function that produces the reply to a request.</param>
 /// <param name="maxConcurrent">The maximum number of concurrent requests. Additional requests are rejected, and their senders retry later.</param>
 internal sealed class SyncService<TRequest, TReply>(
     MessageParser<TRequest> parser,
     Predicate<TRequest> isValid,
-    Func<TRequest, CancellationToken, Task<TReply>> answer,
+    Func<TRequest, CancellationToken, Task<TReply>> handler,
     int maxConcurrent = SyncService<TRequest, TReply>.DefaultMaxConcurrent
 )
     where TRequest : IMessage<TRequest>
@@ -21,7 +21,7 @@ internal sealed class SyncService<TRequest, TReply>(
     /// <summary>The default limit on concurrent requests. Each request reads part of a store.</summary>
     public const int DefaultMaxConcurrent = 16;
 
-    private int _running;
+    private int _activeRequests;
 
     /// <summary>Handles a call to the sync RPC method.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> Serve(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -30,16 +30,16 @@ internal sealed class SyncService<TRequest, TReply>(
         TReply reply;
         try
         {
-            if (Interlocked.Increment(ref _running) > maxConcurrent)
+            if (Interlocked.Increment(ref _activeRequests) > maxConcurrent)
             {
                 throw new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent sync requests. Try again later.");
             }
 
-            reply = await answer(request, cancellationToken).ConfigureAwait(false);
+            reply = await handler(request, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            Interlocked.Decrement(ref _running);
+            Interlocked.Decrement(ref _activeRequests);
         }
 
         yield return reply.ToByteArray();

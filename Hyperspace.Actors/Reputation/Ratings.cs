@@ -163,7 +163,7 @@ public static class Ratings
 
     /// <summary>Creates the definition of the replicated set of ratings.</summary>
     internal static ReplicatedSet Set(Akka.Actor.IActorRef consumer) =>
-        new("ratings", Topics.Reputation, MaxAge, Fits, new GossipRate(PerTrusted: 20, PerStranger: 4), consumer);
+        new("ratings", Topics.Reputation, MaxAge, Fits, new GossipRateLimit(PerTrustedAuthor: 20, PerUntrustedAuthor: 4), consumer);
 
     private static bool Fits(SignedEnvelope envelope, DateTimeOffset now) =>
         envelope.Type == EnvelopeTypes.Rating

@@ -160,7 +160,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     {
         Apply(call);
         UpdateTrustSoon();
-        if (call.Receipt is { } receipt && _rated.Allows(call.PeerId, call.At))
+        if (call.Receipt is { } receipt && _rated.TryAcquire(call.PeerId, call.At))
         {
             Publish(receipt, Ratings.Seal(_identity, receipt, call.Ok ? 1 : -1, _clock.Next()));
         }
@@ -195,7 +195,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         var state = _state;
         foreach (
             var verified in batch
-                .Messages.Select(message => Ratings.Topic.RecordOf(message, now))
+                .Messages.Select(message => Ratings.Topic.GetRecord(message, now))
                 .OfType<VerifiedRating>()
                 .Where(verified => verified.Rater != _state.Self)
         )

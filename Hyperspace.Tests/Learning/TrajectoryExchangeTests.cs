@@ -122,7 +122,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
     {
         await Task.CompletedTask;
         var reply = new SetSyncReply();
-        SetReconciliation.Describe(IdSet.Of(_theirs.Select(envelope => Convert.FromHexString(envelope.Id))), request, reply);
+        SetReconciliation.AddRanges(IdSet.Create(_theirs.Select(envelope => Convert.FromHexString(envelope.Id))), request, reply);
         var wanted = request.Want.Select(id => Convert.ToHexStringLower(id.Span)).ToList();
         foreach (var id in wanted.Where(id => !_wanted.Contains(id)))
         {

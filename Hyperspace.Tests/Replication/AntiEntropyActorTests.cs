@@ -99,7 +99,7 @@ public class AntiEntropyActorTests : PatientTestKit
     private IActorRef Start()
     {
         var node = new LoopbackNetwork().Join(RatingsTests.Who(1).PeerId);
-        var set = new ReplicatedSet("test", Topic, TimeSpan.FromDays(1), (_, _) => true, new GossipRate(PerTrusted: 10, PerStranger: 1), TestActor);
+        var set = new ReplicatedSet("test", Topic, TimeSpan.FromDays(1), (_, _) => true, new GossipRateLimit(PerTrustedAuthor: 10, PerUntrustedAuthor: 1), TestActor);
         var services = new ReplicationServices(
             null,
             node,

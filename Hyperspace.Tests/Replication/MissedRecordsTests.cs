@@ -22,10 +22,10 @@ public class MissedRecordsTests
             .Range(0, 1500)
             .Select(i => SignedEnvelope.Seal(author.Keys, EnvelopeTypes.Rating, BitConverter.GetBytes(i), new HybridTime(1, 0)))
             .ToDictionary(record => record.Id);
-        var ids = IdSet.Of(records.Keys.Select(Convert.FromHexString));
+        var ids = IdSet.Create(records.Keys.Select(Convert.FromHexString));
         var service = new SyncService<SetSyncRequest, SetSyncReply>(SetSyncRequest.Parser, SetReconciliation.IsValid, (request, _) =>
             Task.FromResult(
-                SetReconciliation.Answer(request, ids, (wanted, _) => ([.. wanted.Select(id => records[Convert.ToHexStringLower(id)])], wanted.Count))
+                SetReconciliation.CreateReply(request, ids, (wanted, _) => ([.. wanted.Select(id => records[Convert.ToHexStringLower(id)])], wanted.Count))
             )
         );
         neighbour.Handle(Method, service.Serve);
@@ -49,7 +49,7 @@ public class MissedRecordsTests
     public void Concurrent_syncs_share_one_work_item_until_the_last_one_finishes()
     {
         var works = new List<(WorkItem Work, bool HasEnded)>();
-        var missed = new MissedRecords(() =>
+        var missed = new SyncProgress(() =>
         {
             var at = works.Count;
             works.Add((new WorkItem("Fetching", null, new FakeTimeProvider(), _ => { }, work => works[at] = (work, true)), false));

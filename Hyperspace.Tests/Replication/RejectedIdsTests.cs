@@ -11,10 +11,10 @@ public class RejectedIdsTests
     {
         var random = new Random(seed.Get);
         var ids = Enumerable.Range(0, count.Get * 4).Select(_ => Enumerable.Range(0, IdSet.IdBytes).Select(_ => (byte)random.Next(256)).ToArray()).ToList();
-        var (latest, most) = (RejectedIds.None(atLeast: 10), 0);
+        var (latest, most) = (RecentIdSet.Empty(minCount: 10), 0);
         foreach (var some in ids.Chunk(3))
         {
-            latest = latest.Add(IdSet.Of(some));
+            latest = latest.Add(IdSet.Create(some));
             most = Math.Max(most, latest.All.Count);
         }
 

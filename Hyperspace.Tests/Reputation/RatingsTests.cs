@@ -27,7 +27,7 @@ public sealed class RatingsTests
         var heard = Ratings.Read(rating.Bytes, Now, out _)!;
         Assert.Equal((Payee.PeerId.ToString(), Payer.PeerId.ToString()), (heard.Ratee, heard.Rater));
         Assert.Equal(("r-1", -0.5, 250_000ul), (heard.Entry.ReceiptId, heard.Entry.Value, heard.Entry.Micros));
-        var validate = Ratings.Topic.Validator(new FakeTimeProvider(Now));
+        var validate = Ratings.Topic.CreateValidator(new FakeTimeProvider(Now));
         Assert.Equal(Validation.Accept, validate(Message(Topics.Reputation, rating)));
         Assert.Equal(Validation.Accept, validate(Message(Topics.ReputationFor(heard.Ratee), rating)));
         Assert.Equal(Validation.Reject, validate(Message(Topics.ReputationFor(heard.Rater), rating)));
@@ -205,7 +205,7 @@ public sealed class RatingsTests
         Assert.Null(ReputationState.Empty(Payer.PeerId.ToString(), 2).Decide(new ReputationCommands.CallCompleted(receipt.Payee, true, Paid(receipt)), Now)!.Receipt);
         Assert.Equal(
             Validation.Reject,
-            Ratings.Topic.Validator(new FakeTimeProvider(Now))(Message(Topics.Reputation, Ratings.Seal(Payer, receipt, 1, Time(1))))
+            Ratings.Topic.CreateValidator(new FakeTimeProvider(Now))(Message(Topics.Reputation, Ratings.Seal(Payer, receipt, 1, Time(1))))
         );
     }
 
@@ -219,12 +219,12 @@ public sealed class RatingsTests
     {
         var rating = Ratings.Seal(Payer, ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
         var (time, message) = (new FakeTimeProvider(Now.AddSeconds(secondsLater)), Message(Topics.Reputation, rating));
-        Assert.Equal(expected, Ratings.Topic.Validator(time)(message));
+        Assert.Equal(expected, Ratings.Topic.CreateValidator(time)(message));
         Assert.Equal(expected == Validation.Accept, Ratings.Read(rating.Bytes, time.GetUtcNow(), out _) is not null);
 
         // // A forged rating is rejected regardless of its timestamp.
         var forged = Ratings.Seal(Who(3), ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
-        Assert.Equal(Validation.Reject, Ratings.Topic.Validator(time)(Message(Topics.Reputation, forged)));
+        Assert.Equal(Validation.Reject, Ratings.Topic.CreateValidator(time)(Message(Topics.Reputation, forged)));
     }
 
     [Theory]
@@ -237,7 +237,7 @@ public sealed class RatingsTests
         var held = Ratings.ReadReceipt(receipt.Bytes, out _);
         Assert.Equal(wallMs == 253_402_300_799_999, held is not null);
         var rating = Ratings.Seal(Payer, held ?? Receipt(), 1, new HybridTime(wallMs, uint.MaxValue));
-        Assert.NotEqual(Validation.Accept, Ratings.Topic.Validator(new FakeTimeProvider(Now))(Message(Topics.Reputation, rating)));
+        Assert.NotEqual(Validation.Accept, Ratings.Topic.CreateValidator(new FakeTimeProvider(Now))(Message(Topics.Reputation, rating)));
         Assert.Null(
             ReputationState
                 .Empty(Payer.PeerId.ToString(), 2)

@@ -230,10 +230,10 @@ internal sealed class ExperienceStore : IExperienceStore
                 ("$type", taskType)
             );
             var ids = ReadIds(named);
-            var held = ids.With(ReadIds(own));
+            var held = ids.Union(ReadIds(own));
 
             // Read the evicted ids last, so that a run that is evicted concurrently appears in at least one of the two sets.
-            return new RunIds(ids, FindTaskTypeNumber(file, taskType) is { } type ? held.With(_writer?.GetEvictedIds(type) ?? IdSet.Empty) : held);
+            return new RunIds(ids, FindTaskTypeNumber(file, taskType) is { } type ? held.Union(_writer?.GetEvictedIds(type) ?? IdSet.Empty) : held);
         });
 
     public Task<(IReadOnlyList<SignedEnvelope> Found, int LookedFor)> FindAsync(string taskType, IReadOnlyList<byte[]> ids, int maxBytes) =>
@@ -311,7 +311,7 @@ internal sealed class ExperienceStore : IExperienceStore
             ids.Write(id);
         }
 
-        return IdSet.OfSorted(ids.ToArray());
+        return IdSet.FromSorted(ids.ToArray());
     }
 
     private static IReadOnlyList<SignedEnvelope> ReadEnvelopes(SqliteCommand command)

@@ -10,7 +10,7 @@ internal sealed partial class ExperienceWriter
     private const int EvictedIdsPerTaskType = SetReconciliation.MaxEnvelopes;
     private const int MaxEvictedIds = 8 * EvictedIdsPerTaskType;
 
-    private volatile ImmutableDictionary<long, RejectedIds> _evicted = ImmutableDictionary<long, RejectedIds>.Empty;
+    private volatile ImmutableDictionary<long, RecentIdSet> _evicted = ImmutableDictionary<long, RecentIdSet>.Empty;
 
     // The effective limit per task type, which is lowered when all task types together exceed the global limit.
     private int _perTaskTypeLimit;
@@ -73,7 +73,7 @@ internal sealed partial class ExperienceWriter
             delete.ExecuteNonQuery();
         }
 
-        TrackEvicted(taskType, IdSet.Of(evicted.Select(run => run.Id)));
+        TrackEvicted(taskType, IdSet.Create(evicted.Select(run => run.Id)));
         if (isLocal)
         {
             EvictAttempts(taskType);
@@ -87,7 +87,7 @@ internal sealed partial class ExperienceWriter
     // on restart.
     private void TrackEvicted(long taskType, IdSet evicted)
     {
-        var all = _evicted.SetItem(taskType, (_evicted.GetValueOrDefault(taskType) ?? RejectedIds.None(EvictedIdsPerTaskType)).Add(evicted));
+        var all = _evicted.SetItem(taskType, (_evicted.GetValueOrDefault(taskType) ?? RecentIdSet.Empty(EvictedIdsPerTaskType)).Add(evicted));
         while (all.Count > 1 && all.Sum(ids => (long)ids.Value.All.Count) > MaxEvictedIds)
         {
             all = all.Remove(all.MaxBy(ids => ids.Value.All.Count).Key);

@@ -34,7 +34,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
 
     // The ids of envelopes that a sync fetched but that were not stored, because they were invalid or were immediately evicted from the playbook or the
     // credits.
-    private RejectedIds _rejected = RejectedIds.None(MinRejectedIds);
+    private RecentIdSet _rejected = RecentIdSet.Empty(MinRejectedIds);
 
     // Loaded from disk on demand and invalidated on every change.
     private Task<RunIds>? _cachedIds;
@@ -55,7 +55,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         Receive<TrajectoryMessages.RunsStored>(OnRunsStored);
         Receive<RejectedEnvelopes>(rejected =>
         {
-            _rejected = _rejected.Add(IdSet.Of(rejected.GetCachedIds.Select(Convert.FromHexString)));
+            _rejected = _rejected.Add(IdSet.Create(rejected.GetCachedIds.Select(Convert.FromHexString)));
             _cachedIds = null;
         });
         RegisterNeighborHandlers();
@@ -74,7 +74,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
     {
         Receive<TrajectoryMessages.Followed>(_ =>
         {
-            var peers = _services.Sync.Connected.ToArray();
+            var peers = _services.Sync.ConnectedPeers.ToArray();
             _services.Random.Shuffle(peers);
             foreach (var peer in peers.Take(InitialSyncPeerCount))
             {
@@ -91,7 +91,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         });
         Receive<SyncDue>(_ =>
         {
-            if (_schedule.IsEmpty && _services.Sync.Connected.ToArray() is { Length: > 0 } peers)
+            if (_schedule.IsEmpty && _services.Sync.ConnectedPeers.ToArray() is { Length: > 0 } peers)
             {
                 _schedule.Add(peers[_services.Random.Next(peers.Length)]);
             }
@@ -234,8 +234,8 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
 
     private async Task<RunIds> LoadIdsAsync(SharedEnvelopes shared, IdSet rejected)
     {
-        var (runs, sharedIds) = (await _services.Store.GetIdsAsync(_taskType).ConfigureAwait(false), IdSet.Of(shared.Ids.Select(Convert.FromHexString)));
-        return new RunIds(runs.Advertised.With(sharedIds), runs.Known.With(sharedIds).With(rejected));
+        var (runs, sharedIds) = (await _services.Store.GetIdsAsync(_taskType).ConfigureAwait(false), IdSet.Create(shared.Ids.Select(Convert.FromHexString)));
+        return new RunIds(runs.Advertised.Union(sharedIds), runs.Known.Union(sharedIds).Union(rejected));
     }
 
     private async Task<SetSyncReply> CreateReplyAsync(SetSyncRequest request, Task<RunIds> ids, SharedEnvelopes shared)
@@ -245,7 +245,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         {
             // This can hash megabytes of ids, so run it on the thread pool to keep the actor responsive.
             var advertised = (await ids.ConfigureAwait(false)).Advertised;
-            await Task.Run(() => SetReconciliation.Describe(advertised, request, reply)).ConfigureAwait(false);
+            await Task.Run(() => SetReconciliation.AddRanges(advertised, request, reply)).ConfigureAwait(false);
         }
 
         if (request.Want.Count == 0)

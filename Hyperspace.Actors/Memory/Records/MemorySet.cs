@@ -38,7 +38,7 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
     public ulong Fingerprint { get; private set; }
 
     /// <summary>The ids of all records.</summary>
-    public IdSet Ids => _ids ??= IdSet.Of(_records.Keys.Select(Convert.FromHexString));
+    public IdSet Ids => _ids ??= IdSet.Create(_records.Keys.Select(Convert.FromHexString));
 
     /// <summary>The notes, in no particular order.</summary>
     public IEnumerable<NoteInfo> Notes => _records.Values.Select(stored => stored.Note).OfType<NoteInfo>();

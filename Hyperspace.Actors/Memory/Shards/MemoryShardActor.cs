@@ -34,7 +34,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         (_vnode, _services, _writeFailures) = (vnode, services, Self);
         _records = ResetRecords();
         Receive<ShardMessages.Put>(OnPut);
-        Receive<ShardMessages.Compare>(compare => Sender.Tell(SetReconciliation.Answer(compare.Request, _records.Ids, Find)));
+        Receive<ShardMessages.Compare>(compare => Sender.Tell(SetReconciliation.CreateReply(compare.Request, _records.Ids, Find)));
         Receive<ShardMessages.FindMissing>(missing =>
             Sender.Tell(new MemoryMissingReply { Ids = { missing.Request.Ids.Where(id => !_records.Contains(Convert.ToHexStringLower(id.Span))) } })
         );

@@ -37,7 +37,7 @@ internal sealed partial class ReplicaHostActor
             }
             else
             {
-                Sender.Tell(Replication.SetReconciliation.Answer(compare.Request, Replication.IdSet.Empty, (ids, _) => ([], ids.Count)));
+                Sender.Tell(Replication.SetReconciliation.CreateReply(compare.Request, Replication.IdSet.Empty, (ids, _) => ([], ids.Count)));
             }
         });
         Receive<ShardMessages.FindMissing>(missing =>

@@ -88,7 +88,7 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
     {
         Receive<GossipReceived>(message =>
         {
-            if (ReplicaAnnouncements.Topic.RecordOf(message, _services.Time.GetUtcNow()) is { } announcement)
+            if (ReplicaAnnouncements.Topic.GetRecord(message, _services.Time.GetUtcNow()) is { } announcement)
             {
                 OnAnnounced(announcement);
             }

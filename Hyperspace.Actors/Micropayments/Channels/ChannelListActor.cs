@@ -41,7 +41,7 @@ internal sealed partial class ChannelListActor : JournaledActor
         Command<ChannelListCommands.ReleasePayee>(release => CommitAndReply((_state.Decide(release), null), release.ChannelId.Value));
         Command<ChannelListCommands.AdmitRefund>(admit =>
             Sender.Tell(
-                _refunds.Allows(admit.PayerId, time.GetUtcNow())
+                _refunds.TryAcquire(admit.PayerId, time.GetUtcNow())
                     ? new ChannelListed(admit.PayerId)
                     : new Refusal(
                         ErrorCodes.RateLimited,

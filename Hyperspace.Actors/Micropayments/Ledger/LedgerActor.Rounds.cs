@@ -126,7 +126,7 @@ internal sealed partial class LedgerActor
 
         var now = _services.Time.GetUtcNow();
         var received = batch
-            .Messages.Select(message => SettlementRecords.Topic.RecordOf(message, now))
+            .Messages.Select(message => SettlementRecords.Topic.GetRecord(message, now))
             .OfType<ReceivedSettlement>()
             .Where(h => h.Author != _services.Identity.PeerId.ToString())
             .ToList();

@@ -96,7 +96,7 @@ public static class SettlementRecords
 
     /// <summary>Creates the set of settlement records that is replicated between neighbors.</summary>
     internal static ReplicatedSet CreateReplicatedSet(Akka.Actor.IActorRef consumer) =>
-        new("settlements", Topics.Settlements, MaxAge, IsValid, new GossipRate(PerTrusted: 2 * MaxParts, PerStranger: MaxParts), consumer);
+        new("settlements", Topics.Settlements, MaxAge, IsValid, new GossipRateLimit(PerTrustedAuthor: 2 * MaxParts, PerUntrustedAuthor: MaxParts), consumer);
 
     private static bool IsValid(SignedEnvelope envelope, DateTimeOffset now) => envelope.Bytes.Length <= MaxBytes && Read(envelope, now, out _) is not null;
 

@@ -113,8 +113,8 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     {
         var now = _services.Time.GetUtcNow();
         if (
-            TaskOffers.Topic.RecordOf(message, now) is { } offer
-            && _offers.Allows(offer.Asker.ToString(), now)
+            TaskOffers.Topic.GetRecord(message, now) is { } offer
+            && _offers.TryAcquire(offer.Asker.ToString(), now)
             && _state.WhyBusy(offer.TaskType) is null
             && _prices.TryGetValue(offer.TaskType, out var price)
             && new ToolPrice(price).IsWithin(new ToolPrice(offer.Budget))

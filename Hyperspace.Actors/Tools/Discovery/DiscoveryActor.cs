@@ -98,7 +98,7 @@ internal sealed class DiscoveryActor : HandlerActor
 
     private void OnGossip(GossipReceived message)
     {
-        if (CapabilityGossip.Topic.RecordOf(message, _peer.Time.GetUtcNow()) is not { } heard || heard.Envelope.Author == _peer.Identity.PeerId)
+        if (CapabilityGossip.Topic.GetRecord(message, _peer.Time.GetUtcNow()) is not { } heard || heard.Envelope.Author == _peer.Identity.PeerId)
         {
             return;
         }

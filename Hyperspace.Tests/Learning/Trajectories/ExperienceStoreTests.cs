@@ -234,12 +234,12 @@ public sealed class ExperienceStoreTests : IDisposable
         List<Google.Protobuf.ByteString> Compare(RunIds mine)
         {
             var (comparison, wanted) = (new SetReconciliation(Runs.TaskType, mine.Known), new List<Google.Protobuf.ByteString>());
-            while (comparison.Next() is { } request)
+            while (comparison.NextRequest() is { } request)
             {
                 wanted.AddRange(request.Want);
                 var reply = new Hyperspace.Contracts.Wire.SetSyncReply { LookedFor = (uint)request.Want.Count };
-                SetReconciliation.Describe(IdSet.Of(theirs.Select(run => Convert.FromHexString(run.Id))), request, reply);
-                comparison.Take(reply);
+                SetReconciliation.AddRanges(IdSet.Create(theirs.Select(run => Convert.FromHexString(run.Id))), request, reply);
+                comparison.Process(reply);
             }
 
             return wanted;

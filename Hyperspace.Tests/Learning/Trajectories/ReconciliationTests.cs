@@ -14,7 +14,7 @@ public class ReconciliationTests
         var random = new Random(seed);
         var ids = Enumerable.Range(0, random.Next(40)).Select(_ => Enumerable.Repeat((byte)random.Next(30), IdSet.IdBytes).ToArray()).ToList();
         var cut = random.Next(ids.Count + 1);
-        var (together, all) = (IdSet.Of(ids[..cut]).With(IdSet.Of(ids[cut..])), IdSet.Of(ids));
+        var (together, all) = (IdSet.Create(ids[..cut]).Union(IdSet.Create(ids[cut..])), IdSet.Create(ids));
         return together.Count == all.Count && together.Describe([]).Fingerprint == all.Describe([]).Fingerprint;
     }
 
@@ -65,11 +65,11 @@ public class ReconciliationTests
                 ]
         )
         {
-            var comparison = new SetReconciliation(Runs.TaskType, IdSet.Of([]));
-            comparison.Next();
-            comparison.Take(reply);
+            var comparison = new SetReconciliation(Runs.TaskType, IdSet.Create([]));
+            comparison.NextRequest();
+            comparison.Process(reply);
             Assert.NotNull(comparison.Failure);
-            Assert.Null(comparison.Next());
+            Assert.Null(comparison.NextRequest());
         }
     }
 
@@ -79,15 +79,15 @@ public class ReconciliationTests
     public void Reconciliation_terminates_when_a_neighbor_reports_unbounded_ids(int depth, int most, string? failure)
     {
         var random = new Random(1);
-        var comparison = new SetReconciliation(Runs.TaskType, IdSet.Of([]), maxWanted: 1_000);
+        var comparison = new SetReconciliation(Runs.TaskType, IdSet.Create([]), maxRequestedIds: 1_000);
         var (requests, wanted) = (0, 0);
-        while (comparison.Next() is { } request)
+        while (comparison.NextRequest() is { } request)
         {
             Assert.InRange(++requests, 1, 10_000);
             wanted += request.Want.Count;
             var reply = new SetSyncReply { LookedFor = (uint)request.Want.Count };
             reply.Ranges.AddRange(request.Prefixes.Select(prefix => prefix.Length < depth ? Endless(random) : Listed(random, prefix)));
-            comparison.Take(reply);
+            comparison.Process(reply);
         }
 
         Assert.Equal((most, failure), (wanted, comparison.Failure));
@@ -133,24 +133,24 @@ public class ReconciliationTests
 
     private static (List<byte[]> Got, int Bytes) Pull(IEnumerable<byte[]> mine, IEnumerable<byte[]> theirs, int pageSize)
     {
-        var ids = IdSet.Of(theirs);
-        var comparison = new SetReconciliation(Runs.TaskType, IdSet.Of(mine));
+        var ids = IdSet.Create(theirs);
+        var comparison = new SetReconciliation(Runs.TaskType, IdSet.Create(mine));
         var got = new List<byte[]>();
         var bytes = 0;
-        while (comparison.Next() is { } request)
+        while (comparison.NextRequest() is { } request)
         {
             Assert.True(SetReconciliation.IsValid(request));
             var reply = new SetSyncReply { LookedFor = (uint)Math.Min(pageSize, request.Want.Count) };
-            SetReconciliation.Describe(ids, request, reply);
+            SetReconciliation.AddRanges(ids, request, reply);
             while (reply.Ranges.Count > pageSize)
             {
                 reply.Ranges.RemoveAt(reply.Ranges.Count - 1);
             }
 
             got.AddRange(request.Want.Take((int)reply.LookedFor).Select(id => id.ToByteArray()));
-            Assert.All(got, id => Assert.True(comparison.WasWanted(Convert.ToHexStringLower(id))));
+            Assert.All(got, id => Assert.True(comparison.WasRequested(Convert.ToHexStringLower(id))));
             bytes += request.CalculateSize() + reply.CalculateSize();
-            comparison.Take(reply);
+            comparison.Process(reply);
         }
 
         Assert.Null(comparison.Failure);

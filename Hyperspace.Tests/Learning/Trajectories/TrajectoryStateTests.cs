@@ -179,18 +179,18 @@ public class TrajectoryStateTests
     public void Rate_limiter_counts_each_author_per_window()
     {
         var rate = new AuthorRateLimiter(2, TimeSpan.FromMinutes(1), maxAuthors: 2);
-        Assert.Equal([true, true, false], Enumerable.Range(0, 3).Select(_ => rate.Allows("a", Runs.Now)).ToArray());
-        Assert.True(rate.Allows("b", Runs.Now));
-        Assert.False(rate.Allows("c", Runs.Now));
-        Assert.True(rate.Allows("a", Runs.Now.AddMinutes(1)));
+        Assert.Equal([true, true, false], Enumerable.Range(0, 3).Select(_ => rate.TryAcquire("a", Runs.Now)).ToArray());
+        Assert.True(rate.TryAcquire("b", Runs.Now));
+        Assert.False(rate.TryAcquire("c", Runs.Now));
+        Assert.True(rate.TryAcquire("a", Runs.Now.AddMinutes(1)));
     }
 
     [Fact]
     public void Clock_moving_backward_starts_a_new_rate_window()
     {
         var rate = new AuthorRateLimiter(1, TimeSpan.FromMinutes(1), maxAuthors: 2);
-        Assert.Equal([true, false], Enumerable.Range(0, 2).Select(_ => rate.Allows("a", Runs.Now)).ToArray());
-        Assert.Equal([true, false], Enumerable.Range(0, 2).Select(_ => rate.Allows("a", Runs.Now.AddHours(-1))).ToArray());
+        Assert.Equal([true, false], Enumerable.Range(0, 2).Select(_ => rate.TryAcquire("a", Runs.Now)).ToArray());
+        Assert.Equal([true, false], Enumerable.Range(0, 2).Select(_ => rate.TryAcquire("a", Runs.Now.AddHours(-1))).ToArray());
     }
 
     private static TrajectoryState Of(IEnumerable<StoredTrajectory> runs) =>

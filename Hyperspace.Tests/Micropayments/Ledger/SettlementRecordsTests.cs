@@ -198,7 +198,7 @@ public class SettlementRecordsTests
     }
 
     private static Validation Validate(string topic, byte[] data) =>
-        SettlementRecords.Topic.Validator(Time)(new PubSubMessage(topic, ChannelPair.Payer.PeerId, ChannelPair.Payer.PeerId, 1, data, new byte[4]));
+        SettlementRecords.Topic.CreateValidator(Time)(new PubSubMessage(topic, ChannelPair.Payer.PeerId, ChannelPair.Payer.PeerId, 1, data, new byte[4]));
 
     private static byte[] Sealed(Action<Settlement> change, string type = EnvelopeTypes.Settlement)
     {

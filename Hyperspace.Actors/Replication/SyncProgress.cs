@@ -7,23 +7,23 @@ namespace Hyperspace.Actors.Replication;
 /// is running.
 /// </summary>
 /// <param name="begin">A function that starts the work item, or returns null if progress is not reported.</param>
-internal sealed class MissedRecords(Func<WorkItem?> begin)
+internal sealed class SyncProgress(Func<WorkItem?> begin)
 {
     private readonly Lock _gate = new();
     private WorkItem? _work;
-    private int _running;
+    private int _activeSyncs;
     private long _fetched;
     private long _missed;
 
     /// <summary>Registers a running sync. Dispose the returned scope when the sync ends.</summary>
-    public Part Begin()
+    public SyncScope Begin()
     {
         lock (_gate)
         {
-            _running++;
+            _activeSyncs++;
         }
 
-        return new Part(this);
+        return new SyncScope(this);
     }
 
     private void Add(long fetched, long missed)
@@ -43,7 +43,7 @@ internal sealed class MissedRecords(Func<WorkItem?> begin)
     {
         lock (_gate)
         {
-            if (--_running == 0)
+            if (--_activeSyncs == 0)
             {
                 _work?.Dispose();
                 (_work, _fetched, _missed) = (null, 0, 0);
@@ -52,7 +52,7 @@ internal sealed class MissedRecords(Func<WorkItem?> begin)
     }
 
     /// <summary>The progress of a single sync. This type is not thread-safe.</summary>
-    internal sealed class Part(MissedRecords all) : IDisposable
+    internal sealed class SyncScope(SyncProgress progress) : IDisposable
     {
         private int _fetched;
         private int _missed;
@@ -60,10 +60,10 @@ internal sealed class MissedRecords(Func<WorkItem?> begin)
         /// <summary>Reports the cumulative numbers of records that this sync has fetched and has found missing.</summary>
         public void Report(int fetched, int missed)
         {
-            all.Add(fetched - _fetched, missed - _missed);
+            progress.Add(fetched - _fetched, missed - _missed);
             (_fetched, _missed) = (fetched, missed);
         }
 
-        public void Dispose() => all.End();
+        public void Dispose() => progress.End();
     }
 }

@@ -1,0 +1,27 @@
+namespace Hyperspace.Actors.Replication;
+
+/// <summary>
+/// An immutable set of the most recently added ids. The set retains at least a minimum number of ids, and at most twice that number plus the last batch added.
+/// </summary>
+internal sealed class RecentIdSet
+{
+    private readonly int _minCount;
+    private readonly IdSet _newer;
+    private readonly IdSet _older;
+
+    private RecentIdSet(int minCount, IdSet newer, IdSet older) => (_minCount, _newer, _older) = (minCount, newer, older);
+
+    /// <summary>All retained ids.</summary>
+    public IdSet All => field ??= _older.Union(_newer);
+
+    /// <summary>Creates an empty set.</summary>
+    /// <param name="minCount">The number of ids that the set is guaranteed to retain.</param>
+    public static RecentIdSet Empty(int minCount) => new(minCount, IdSet.Empty, IdSet.Empty);
+
+    /// <summary>Adds ids, which may already be in the set.</summary>
+    public RecentIdSet Add(IdSet ids)
+    {
+        var newer = _newer.Union(ids);
+        return newer.Count < _minCount ? new RecentIdSet(_minCount, newer, _older) : new RecentIdSet(_minCount, IdSet.Empty, newer);
+    }
+}
