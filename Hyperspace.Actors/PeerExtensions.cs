@@ -76,11 +76,11 @@ public static class PeerExtensions
                 .WithReplicatedSets(
                     registry =>
                         [
-                            Ratings.Set(registry.Get<ActorKeys.Reputation>()),
+                            Ratings.CreateReplicatedSet(registry.Get<ActorKeys.Reputation>()),
                             // A light peer does not need other peers' settlements.
                             .. options.Profile == PeerProfile.Light ? [] : (ReplicatedSet[])[SettlementRecords.CreateReplicatedSet(registry.Get<ActorKeys.Ledger>())],
                         ],
-                    resolver => author => resolver.GetService<ITrust>().WeightOf(author) > 0
+                    resolver => author => resolver.GetService<ITrust>().GetWeight(author) > 0
                 )
                 .WithMatrix()
                 .WithTools()

@@ -47,7 +47,7 @@ public static class LearningExtensions
                         identity.PeerId.ToString(),
                         options.Learning.Experience,
                         resolver.GetService<ILoggerFactory>().CreateLogger("learning"),
-                        trust is null ? null : author => trust.WeightOf(author) > 0,
+                        trust is null ? null : author => trust.GetWeight(author) > 0,
                         ExperienceFile.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(ExperienceStore)))
                     );
                     system.CloseAfterTermination(() => store.DisposeAsync().AsTask().GetAwaiter().GetResult());

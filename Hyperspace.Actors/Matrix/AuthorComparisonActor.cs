@@ -79,9 +79,9 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
         _comparing = true;
         var (random, witnessWeightOf) = (
             new Random(_services.Random.Next()),
-            _services.Trust is { } trust ? trust.WitnessWeightOf : (Func<string, double>?)null
+            _services.Trust is { } trust ? trust.GetWitnessWeight : (Func<string, double>?)null
         );
-        Task.Run(() => Consensus.Of(opinions, random, witnessWeightOf)).PipeTo(Self, success: replays => new Compared(replays));
+        Task.Run(() => AuthorConsensus.Compute(opinions, random, witnessWeightOf)).PipeTo(Self, success: replays => new Compared(replays));
     }
 
     private void Report(object command)

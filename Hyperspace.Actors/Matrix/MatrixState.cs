@@ -36,7 +36,7 @@ internal sealed class MatrixState : IDisposable
     /// <param name="maxSize">The maximum total size of the sums and envelopes, in the units of <see cref="MatrixEviction"/>.</param>
     public MatrixState(MatrixStore store, string self, ITrust? trust, long maxSize = MatrixEviction.MaxSize)
     {
-        (Store, _localPeerId, _trust, _weightOf) = (store, self, trust, trust is null ? _ => 1 : trust.WeightOf);
+        (Store, _localPeerId, _trust, _weightOf) = (store, self, trust, trust is null ? _ => 1 : trust.GetWeight);
         _model = new MatrixModel(self);
         Proofs = store.LoadSums(_model);
         _model.Changed += StoreSums;
@@ -228,7 +228,7 @@ internal sealed class MatrixState : IDisposable
     public IReadOnlyList<AuthorOpinions> GetOpinions()
     {
         var authors = _model.OtherAuthors.Order(StringComparer.Ordinal).ToList();
-        return authors.ConvertAll(a => AuthorOpinions.Of(a, _model.GetSums(a).SelectMany(s => ToOpinions(s.Key, s.Value)), authors.Count));
+        return authors.ConvertAll(a => AuthorOpinions.Create(a, _model.GetSums(a).SelectMany(s => ToOpinions(s.Key, s.Value)), authors.Count));
     }
 
     public void Dispose() => Store.Dispose();
@@ -260,7 +260,7 @@ internal sealed class MatrixState : IDisposable
                 && LocalOutcomes.Predict(sums, outcome.Terms.AsSpan(), _outcomes.Rarity) is { } good
             )
             {
-                _predictions[author] = _predictions.GetValueOrDefault(author) + Tally.Of(good == outcome.Good);
+                _predictions[author] = _predictions.GetValueOrDefault(author) + Tally.FromOutcome(good == outcome.Good);
             }
         }
     }
@@ -272,7 +272,7 @@ internal sealed class MatrixState : IDisposable
         if (_trust is { Version: var version } && (version != _trustVersion || _model.Authors.Count != _weightedAuthorCount))
         {
             (_trustVersion, _weightedAuthorCount) = (version, _model.Authors.Count);
-            _weightOf = ProvisionalTrust.CreateWeightFunction(_model.Authors, _trust.WeightOf, _trust.EarnedBy);
+            _weightOf = ProvisionalTrust.CreateWeightFunction(_model.Authors, _trust.GetWeight, _trust.GetEarnedWeight);
             _outcomes.UpdateWeights(WeightOf);
         }
     }

@@ -5,7 +5,7 @@ namespace Hyperspace.Actors.Reputation;
 internal sealed class CurrentTrust(string self) : ITrust
 {
     // Grant no provisional trust until the journal is recovered, because an author may already be known to lie.
-    private volatile Entry _current = new(TrustTable.Of(ReputationState.Empty(self, confirmations: 0), DateTimeOffset.MinValue), 0);
+    private volatile Entry _current = new(TrustTable.From(ReputationState.Empty(self, confirmations: 0), DateTimeOffset.MinValue), 0);
 
     /// <inheritdoc/>
     public long Version => _current.Version;
@@ -17,16 +17,16 @@ internal sealed class CurrentTrust(string self) : ITrust
     public TrustTable Table => _current.Table;
 
     /// <inheritdoc/>
-    public double WeightOf(string peerId) => _current.Table.WeightOf(peerId);
+    public double GetWeight(string peerId) => _current.Table.GetWeight(peerId);
 
     /// <inheritdoc/>
-    public double EarnedBy(string peerId) => _current.Table.EarnedBy(peerId);
+    public double GetEarnedWeight(string peerId) => _current.Table.GetEarnedWeight(peerId);
 
     /// <inheritdoc/>
-    public double WitnessWeightOf(string peerId) => _current.Table.WitnessWeightOf(peerId);
+    public double GetWitnessWeight(string peerId) => _current.Table.GetWitnessWeight(peerId);
 
     /// <inheritdoc/>
-    public double ReputationOf(string peerId) => _current.Table.ReputationOf(peerId);
+    public double GetReputation(string peerId) => _current.Table.GetReputation(peerId);
 
     /// <inheritdoc/>
     public bool HasNegativeEvidence(string peerId) => _current.Table.HasNegativeEvidence(peerId);

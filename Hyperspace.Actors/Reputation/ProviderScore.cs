@@ -10,6 +10,6 @@ internal static class ProviderScore
     /// Returns true if a peer meets a minimum reputation. Peers without negative evidence always pass. Otherwise a new peer would never be called and rated,
     /// and a single successful call could exclude it.
     /// </summary>
-    public static bool Passes(double reputation, double? least, bool hasNegativeEvidence = true) =>
-        least is not { } minimum || !hasNegativeEvidence || reputation == Unknown || reputation >= minimum;
+    public static bool MeetsMinimum(double reputation, double? minReputation, bool hasNegativeEvidence = true) =>
+        minReputation is not { } minimum || !hasNegativeEvidence || reputation == Unknown || reputation >= minimum;
 }

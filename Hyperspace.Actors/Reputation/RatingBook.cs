@@ -6,15 +6,15 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>A payer's rating of a call, backed by the payee's receipt.</summary>
 /// <param name="ReceiptId">The id of the paid request. Each payment backs one rating.</param>
 /// <param name="Value">The rating, from −1 to 1.</param>
-/// <param name="Micros">The amount paid, in micro-units.</param>
+/// <param name="PaidMicroUnits">The amount paid, in micro-units.</param>
 /// <param name="PaidAt">The time when the payee signed the receipt.</param>
 /// <param name="Stamp">
-/// The time when the payer signed the rating, encoded by <see cref="Ratings.StampOf"/>. A later rating for the same receipt replaces this rating.
+/// The time when the payer signed the rating, encoded by <see cref="Ratings.EncodeStamp"/>. A later rating for the same receipt replaces this rating.
 /// </param>
-internal sealed record RatingEntry(string ReceiptId, double Value, ulong Micros, DateTimeOffset PaidAt, ulong Stamp)
+internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMicroUnits, DateTimeOffset PaidAt, ulong Stamp)
 {
     /// <summary>The time when the payer signed the rating. Decay starts at this time and not at the receipt's time, which the payee controls.</summary>
-    public DateTimeOffset RatedAt => Ratings.TimeOf(Stamp);
+    public DateTimeOffset RatedAt => Ratings.DecodeStamp(Stamp);
 
     /// <summary>Whether the rating is automatic or from an agent, and which calls it applies to.</summary>
     public RatingScope Scope { get; init; }
@@ -25,20 +25,20 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong Micros,
     /// <summary>
     /// Whether this entry is an agent's rating of multiple calls. Such an entry is stored in addition to the rating of the call whose receipt it carried.
     /// </summary>
-    public bool CoversManyCalls => Scope is RatingScope.OfSession or RatingScope.OfPeer && Micros == 0;
+    public bool IsMultiCall => Scope is RatingScope.OfSession or RatingScope.OfPeer && PaidMicroUnits == 0;
 
     /// <summary>
     /// The key that decides between two ratings of the same call; the greater key wins. An agent's rating takes precedence, then the later rating, then the
     /// lower value.
     /// </summary>
-    public (bool, ulong, double) Rank => (Scope != RatingScope.Automatic, Stamp, -Value);
+    public (bool, ulong, double) Precedence => (Scope != RatingScope.Automatic, Stamp, -Value);
 
     /// <summary>This rating as a multi-call entry, or null if it applies to a single call.</summary>
-    public RatingEntry? ForManyCalls =>
+    public RatingEntry? AsMultiCall =>
         Scope switch
         {
-            RatingScope.OfSession when Session.Length > 0 => this with { ReceiptId = "session:" + Session, Micros = 0 },
-            RatingScope.OfPeer => this with { ReceiptId = "peer:", Micros = 0 },
+            RatingScope.OfSession when Session.Length > 0 => this with { ReceiptId = "session:" + Session, PaidMicroUnits = 0 },
+            RatingScope.OfPeer => this with { ReceiptId = "peer:", PaidMicroUnits = 0 },
             _ => null,
         };
 
@@ -48,21 +48,21 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong Micros,
 
 /// <summary>
 /// The immutable ratings of one peer, by rater. The result is independent of ordering and duplicates, provided that there are at most
-/// <see cref="MaxStrangers"/> untrusted raters and <see cref="MaxTrusted"/> trusted raters.
+/// <see cref="MaxUntrustedRaters"/> untrusted raters and <see cref="MaxTrustedRaters"/> trusted raters.
 /// </summary>
 internal sealed record RatingBook
 {
     /// <summary>The maximum number of trusted raters. Beyond this limit, the raters that paid the least are evicted.</summary>
-    public const int MaxTrusted = 256;
+    public const int MaxTrustedRaters = 256;
 
     /// <summary>The maximum number of untrusted raters. The limit is low because their combined weight is small and identities are free to create.</summary>
-    public const int MaxStrangers = 16;
+    public const int MaxUntrustedRaters = 16;
 
     /// <summary>The maximum number of single-call ratings, and of multi-call ratings, per rater. Beyond this limit, the oldest ratings are evicted.</summary>
     public const int MaxPerRater = 16;
 
     /// <summary>The amount in micro-units that a rater must have paid to have full weight. Smaller amounts count proportionally less.</summary>
-    public const double FullMicros = 1_000_000;
+    public const double FullWeightMicroUnits = 1_000_000;
 
     /// <summary>A book with no ratings.</summary>
     public static RatingBook Empty { get; } = new();
@@ -75,7 +75,7 @@ internal sealed record RatingBook
     public int Count => Raters.Values.Sum(entries => entries.Count);
 
     /// <summary>Restores a book from snapshot data.</summary>
-    public static RatingBook Restored(IEnumerable<(string Rater, IEnumerable<RatingEntry> Entries)> raters) =>
+    public static RatingBook Restore(IEnumerable<(string Rater, IEnumerable<RatingEntry> Entries)> raters) =>
         Empty with
         {
             Raters = Empty.Raters.AddRange(
@@ -92,47 +92,47 @@ internal sealed record RatingBook
     /// <param name="rater">The rater's peer id.</param>
     /// <param name="entry">The rating to add.</param>
     /// <param name="self">This peer's id. Ratings by this peer are never evicted.</param>
-    /// <param name="trusts">A predicate that returns whether a rater is trusted.</param>
-    public RatingBook With(string rater, RatingEntry entry, string self, Func<string, bool> trusts)
+    /// <param name="isTrusted">A predicate that returns whether a rater is trusted.</param>
+    public RatingBook With(string rater, RatingEntry entry, string self, Func<string, bool> isTrusted)
     {
         var known = Raters.GetValueOrDefault(rater) ?? ImmutableSortedDictionary.Create<string, RatingEntry>(StringComparer.Ordinal);
         var entries = With(known, entry);
-        entries = entry.ForManyCalls is { } ofMany ? With(entries, ofMany) : entries;
+        entries = entry.AsMultiCall is { } multiCall ? With(entries, multiCall) : entries;
         if (ReferenceEquals(entries, known))
         {
             return this;
         }
 
         var raters = Raters.SetItem(rater, entries);
-        if (raters.Count <= MaxStrangers)
+        if (raters.Count <= MaxUntrustedRaters)
         {
             return this with { Raters = raters };
         }
 
         var ranked = raters
             .Where(r => r.Key != self)
-            .OrderByDescending(r => Paid(r.Value))
+            .OrderByDescending(r => GetTotalPaid(r.Value))
             .ThenByDescending(r => r.Key, StringComparer.Ordinal)
             .Select(r => r.Key)
-            .ToLookup(trusts);
-        List<string> forgotten = [.. ranked[true].Skip(MaxTrusted), .. ranked[false].Skip(MaxStrangers)];
-        return forgotten.Contains(rater) && !Raters.ContainsKey(rater) ? this : this with { Raters = raters.RemoveRange(forgotten) };
+            .ToLookup(isTrusted);
+        List<string> evicted = [.. ranked[true].Skip(MaxTrustedRaters), .. ranked[false].Skip(MaxUntrustedRaters)];
+        return evicted.Contains(rater) && !Raters.ContainsKey(rater) ? this : this with { Raters = raters.RemoveRange(evicted) };
     }
 
     /// <summary>Returns the book with the given ratings removed.</summary>
     public RatingBook Without(IEnumerable<(string Rater, string ReceiptId)> ratings)
     {
         var raters = Raters.ToBuilder();
-        foreach (var said in ratings.GroupBy(r => r.Rater, r => r.ReceiptId, StringComparer.Ordinal))
+        foreach (var receiptIds in ratings.GroupBy(r => r.Rater, r => r.ReceiptId, StringComparer.Ordinal))
         {
-            var left = raters[said.Key].RemoveRange(said);
-            if (left.IsEmpty)
+            var remaining = raters[receiptIds.Key].RemoveRange(receiptIds);
+            if (remaining.IsEmpty)
             {
-                raters.Remove(said.Key);
+                raters.Remove(receiptIds.Key);
             }
             else
             {
-                raters[said.Key] = left;
+                raters[receiptIds.Key] = remaining;
             }
         }
 
@@ -146,49 +146,49 @@ internal sealed record RatingBook
     /// Returns the weighted sum of the ratings. Each trusted rater counts at most once, multiplied by its weight. All untrusted raters combined count at most
     /// 0.25.
     /// </summary>
-    /// <param name="weightOf">A function that returns a rater's weight, from 0 to 1. An untrusted rater has weight 0.</param>
+    /// <param name="getWeight">A function that returns a rater's weight, from 0 to 1. An untrusted rater has weight 0.</param>
     /// <param name="now">The current time, used to decay older ratings.</param>
-    public Tally Weighed(Func<string, double> weightOf, DateTimeOffset now)
+    public Tally GetWeightedTally(Func<string, double> getWeight, DateTimeOffset now)
     {
         Tally trusted = default,
             strangers = default;
         foreach (var (rater, entries) in Raters)
         {
             var (good, bad, total) = (0.0, 0.0, 0.0);
-            List<RatingEntry> ofMany = [.. entries.Values.Where(e => e.CoversManyCalls)];
-            foreach (var entry in entries.Values.Where(e => !e.CoversManyCalls))
+            List<RatingEntry> multiCall = [.. entries.Values.Where(e => e.IsMultiCall)];
+            foreach (var entry in entries.Values.Where(e => !e.IsMultiCall))
             {
-                var counts = TrustRules.Faded(now - entry.RatedAt);
-                var value = ofMany.Where(word => word.Covers(entry)).Append(entry).MaxBy(word => word.Rank)!.Value;
-                good += counts * Math.Max(0, value);
-                bad += counts * Math.Max(0, -value);
-                total += counts;
+                var decay = TrustRules.GetDecayFactor(now - entry.RatedAt);
+                var value = multiCall.Where(rating => rating.Covers(entry)).Append(entry).MaxBy(rating => rating.Precedence)!.Value;
+                good += decay * Math.Max(0, value);
+                bad += decay * Math.Max(0, -value);
+                total += decay;
             }
 
-            var strength = total > 0 ? Math.Min(1, total) * Math.Min(1, Paid(entries) / FullMicros) / total : 0;
-            var voice = new Tally(good, bad) * strength;
-            var weight = weightOf(rater);
-            (trusted, strangers) = weight > 0 ? (trusted + (voice * weight), strangers) : (trusted, strangers + voice);
+            var strength = total > 0 ? Math.Min(1, total) * Math.Min(1, GetTotalPaid(entries) / FullWeightMicroUnits) / total : 0;
+            var contribution = new Tally(good, bad) * strength;
+            var weight = getWeight(rater);
+            (trusted, strangers) = weight > 0 ? (trusted + (contribution * weight), strangers) : (trusted, strangers + contribution);
         }
 
-        return trusted + strangers.AtMost(MaxStrangerWeight);
+        return trusted + strangers.CappedAt(MaxUntrustedWeight);
     }
 
     private static ImmutableSortedDictionary<string, RatingEntry> With(ImmutableSortedDictionary<string, RatingEntry> entries, RatingEntry entry)
     {
-        if (entries.TryGetValue(entry.ReceiptId, out var known) && known.Rank.CompareTo(entry.Rank) >= 0)
+        if (entries.TryGetValue(entry.ReceiptId, out var known) && known.Precedence.CompareTo(entry.Precedence) >= 0)
         {
             return entries;
         }
 
         var next = entries.SetItem(entry.ReceiptId, entry);
-        if (next.Count <= MaxPerRater || next.Values.Count(e => e.CoversManyCalls == entry.CoversManyCalls) <= MaxPerRater)
+        if (next.Count <= MaxPerRater || next.Values.Count(e => e.IsMultiCall == entry.IsMultiCall) <= MaxPerRater)
         {
             return next;
         }
 
         var oldest = next
-            .Values.Where(e => e.CoversManyCalls == entry.CoversManyCalls)
+            .Values.Where(e => e.IsMultiCall == entry.IsMultiCall)
             .OrderBy(e => e.Stamp)
             .ThenBy(e => e.ReceiptId, StringComparer.Ordinal)
             .First()
@@ -196,7 +196,7 @@ internal sealed record RatingBook
         return oldest == entry.ReceiptId ? entries : next.Remove(oldest);
     }
 
-    private const double MaxStrangerWeight = 0.25;
+    private const double MaxUntrustedWeight = 0.25;
 
-    private static double Paid(ImmutableSortedDictionary<string, RatingEntry> entries) => entries.Values.Sum(e => (double)e.Micros);
+    private static double GetTotalPaid(ImmutableSortedDictionary<string, RatingEntry> entries) => entries.Values.Sum(e => (double)e.PaidMicroUnits);
 }

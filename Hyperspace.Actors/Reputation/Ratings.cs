@@ -25,7 +25,7 @@ internal sealed record VerifiedReceipt(string Payee, DateTimeOffset PaidAt, Serv
     /// How much the paid call counts against the payee on this peer, from 0 to 1. The value is initially based on whether the call succeeded, and an agent's
     /// rating replaces it.
     /// </summary>
-    public double Against { get; init; }
+    public double FailureWeight { get; init; }
 }
 
 /// <summary>A rating that was verified together with its receipt.</summary>
@@ -63,7 +63,7 @@ public static class Ratings
     {
         verified = Read(data, out _);
         return verified is null || (topic != Topics.Reputation && topic != Topics.ReputationFor(verified.Ratee)) ? Validation.Reject
-            : Untimely(verified, now).Length > 0 ? Validation.Ignore
+            : ValidateTime(verified, now).Length > 0 ? Validation.Ignore
             : Validation.Accept;
     }
 
@@ -105,18 +105,18 @@ public static class Ratings
             {
                 Receipt = UnsafeByteOperations.UnsafeWrap(receipt.Bytes),
                 Value = (int)Math.Round(value * Scale),
-                Session = receipt.SessionId is { } session ? ByteString.CopyFrom(TagOf(session)) : ByteString.Empty,
+                Session = receipt.SessionId is { } session ? ByteString.CopyFrom(ComputeSessionTag(session)) : ByteString.Empty,
                 Scope = scope,
             }.ToByteArray(),
             time
         );
 
     /// <summary>Returns true if a receipt was signed during the given call, allowing for clock skew, and has no expiry time.</summary>
-    internal static bool IsOf(VerifiedReceipt receipt, DateTimeOffset began, DateTimeOffset ended) =>
-        receipt.PaidAt >= began - MaxSkew && receipt.PaidAt <= ended + MaxSkew && !Expires(receipt.Bytes);
+    internal static bool WasSignedDuring(VerifiedReceipt receipt, DateTimeOffset startedAt, DateTimeOffset endedAt) =>
+        receipt.PaidAt >= startedAt - MaxSkew && receipt.PaidAt <= endedAt + MaxSkew && !HasExpiry(receipt.Bytes);
 
     /// <summary>Returns true if other peers will still accept a rating that is backed by this receipt.</summary>
-    internal static bool IsFresh(VerifiedReceipt receipt, DateTimeOffset now) => now - receipt.PaidAt <= MaxAgeToRate && !Expires(receipt.Bytes);
+    internal static bool CanRate(VerifiedReceipt receipt, DateTimeOffset now) => now - receipt.PaidAt <= MaxAgeToRate && !HasExpiry(receipt.Bytes);
 
     /// <summary>
     /// Reads a receipt from an untrusted envelope, regardless of its age. Returns null and sets a reason if the receipt fails verification or exceeds a limit.
@@ -139,7 +139,7 @@ public static class Ratings
             _ when !Currency.TryParse(receipt.Currency, out _) => "the currency is unknown",
             _ => "",
         };
-        return reason.Length > 0 ? null : new VerifiedReceipt(payee, At(envelope.Time.WallMs), receipt, envelope.Bytes);
+        return reason.Length > 0 ? null : new VerifiedReceipt(payee, FromUnixMs(envelope.Time.WallMs), receipt, envelope.Bytes);
     }
 
     /// <summary>
@@ -153,7 +153,7 @@ public static class Ratings
             return null;
         }
 
-        reason = Untimely(verified, now);
+        reason = ValidateTime(verified, now);
         return reason.Length > 0 ? null : verified;
     }
 
@@ -162,15 +162,15 @@ public static class Ratings
         Open(data, MaxBytes, EnvelopeTypes.Rating, out reason) is { } envelope ? Read(envelope, out reason) : null;
 
     /// <summary>Creates the definition of the replicated set of ratings.</summary>
-    internal static ReplicatedSet Set(Akka.Actor.IActorRef consumer) =>
-        new("ratings", Topics.Reputation, MaxAge, Fits, new GossipRateLimit(PerTrustedAuthor: 20, PerUntrustedAuthor: 4), consumer);
+    internal static ReplicatedSet CreateReplicatedSet(Akka.Actor.IActorRef consumer) =>
+        new("ratings", Topics.Reputation, MaxAge, IsAcceptable, new GossipRateLimit(PerTrustedAuthor: 20, PerUntrustedAuthor: 4), consumer);
 
-    private static bool Fits(SignedEnvelope envelope, DateTimeOffset now) =>
+    private static bool IsAcceptable(SignedEnvelope envelope, DateTimeOffset now) =>
         envelope.Type == EnvelopeTypes.Rating
         && envelope.Bytes.Length <= MaxBytes
-        && IsMessage(envelope)
+        && HasValidPayload(envelope)
         && Read(envelope, out _) is { } verified
-        && Untimely(verified, now).Length == 0;
+        && ValidateTime(verified, now).Length == 0;
 
     private static VerifiedRating? Read(SignedEnvelope envelope, out string reason)
     {
@@ -184,7 +184,7 @@ public static class Ratings
         {
             { Value: < -Scale or > Scale } => $"the rating must be between -{Scale} and {Scale}",
             _ when receipt.Content.Payer != envelope.Author.ToString() => "the receipt belongs to a different payer",
-            _ when Expires(envelope.Bytes) || Expires(receipt.Bytes) => "ratings and receipts must not have an expiry time",
+            _ when HasExpiry(envelope.Bytes) || HasExpiry(receipt.Bytes) => "ratings and receipts must not have an expiry time",
             _ => "",
         };
         return reason.Length > 0
@@ -192,7 +192,7 @@ public static class Ratings
             : new VerifiedRating(
                 receipt.Payee,
                 receipt.Content.Payer,
-                EntryOf(receipt, (double)rating.Value / Scale, envelope.Time) with
+                CreateEntry(receipt, (double)rating.Value / Scale, envelope.Time) with
                 {
                     Scope = rating.Scope,
                     Session = rating.Session.Length == SessionTagBytes ? Convert.ToHexStringLower(rating.Session.Span) : "",
@@ -205,7 +205,7 @@ public static class Ratings
     /// Returns the reason that a rating's timestamps are unacceptable now, or an empty string if they are acceptable. The same rating may be acceptable on
     /// another peer or at another time.
     /// </summary>
-    private static string Untimely(VerifiedRating verified, DateTimeOffset now) =>
+    private static string ValidateTime(VerifiedRating verified, DateTimeOffset now) =>
         verified.Entry switch
         {
             { PaidAt: var paid, RatedAt: var rated } when (paid > rated ? paid : rated) > now + SignedEnvelope.MaxClockSkew => "the rating or its receipt is dated in the future",
@@ -214,20 +214,20 @@ public static class Ratings
         };
 
     /// <summary>Creates the entry under which a rating is stored.</summary>
-    internal static RatingEntry EntryOf(VerifiedReceipt receipt, double value, HybridTime time) =>
-        new(receipt.Content.RequestId, value, receipt.Content.AmountMicro, receipt.PaidAt, StampOf(time));
+    internal static RatingEntry CreateEntry(VerifiedReceipt receipt, double value, HybridTime time) =>
+        new(receipt.Content.RequestId, value, receipt.Content.AmountMicro, receipt.PaidAt, EncodeStamp(time));
 
     /// <summary>Computes a tag that groups a payer's calls by session without revealing the session id.</summary>
-    private static ReadOnlySpan<byte> TagOf(string session) =>
+    private static ReadOnlySpan<byte> ComputeSessionTag(string session) =>
         SHA256.HashData(Encoding.UTF8.GetBytes("hyperspace-session:" + session)).AsSpan(0, SessionTagBytes);
 
     /// <summary>Encodes a hybrid time as a single number with the same sort order.</summary>
-    internal static ulong StampOf(HybridTime time) => (time.WallMs << CounterBits) | Math.Min(time.Counter, (1u << CounterBits) - 1);
+    internal static ulong EncodeStamp(HybridTime time) => (time.WallMs << CounterBits) | Math.Min(time.Counter, (1u << CounterBits) - 1);
 
     /// <summary>Decodes the time of a stamp, with millisecond precision.</summary>
-    internal static DateTimeOffset TimeOf(ulong stamp) => At(stamp >> CounterBits);
+    internal static DateTimeOffset DecodeStamp(ulong stamp) => FromUnixMs(stamp >> CounterBits);
 
-    private static DateTimeOffset At(ulong wallMs) => DateTimeOffset.FromUnixTimeMilliseconds((long)wallMs);
+    private static DateTimeOffset FromUnixMs(ulong wallMs) => DateTimeOffset.FromUnixTimeMilliseconds((long)wallMs);
 
     /// <summary>Opens an envelope as of its signing time. That time is validated separately, because clocks differ between peers.</summary>
     private static SignedEnvelope? Open(ReadOnlyMemory<byte> data, int maxBytes, string type, out string reason)
@@ -243,7 +243,7 @@ public static class Ratings
             return null;
         }
 
-        if (envelope.Type != type || !IsMessage(envelope))
+        if (envelope.Type != type || !HasValidPayload(envelope))
         {
             reason = $"the envelope is not a valid {type}";
             return null;
@@ -253,9 +253,9 @@ public static class Ratings
     }
 
     // A payee could otherwise issue a receipt that expires before the payer's rating arrives.
-    private static bool Expires(ReadOnlyMemory<byte> envelope) => Envelope.Parser.ParseFrom(envelope.Span).ExpiresMs != 0;
+    private static bool HasExpiry(ReadOnlyMemory<byte> envelope) => Envelope.Parser.ParseFrom(envelope.Span).ExpiresMs != 0;
 
-    private static bool IsMessage(SignedEnvelope envelope)
+    private static bool HasValidPayload(SignedEnvelope envelope)
     {
         try
         {

@@ -21,8 +21,8 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     private const int EventsPerSnapshot = 500;
     private const int MaxReplays = 4096;
     private const int MaxRatedPeers = 4096;
-    private const int CallsPerWrite = 16;
-    private static readonly TimeSpan CallsInterval = TimeSpan.FromMilliseconds(50);
+    private const int MaxCallsPerWrite = 16;
+    private static readonly TimeSpan CallFlushInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan RatingWindow = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ReplayInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan TrustUpdateDelay = TimeSpan.FromMilliseconds(200);
@@ -31,11 +31,11 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     private readonly PeerIdentity _identity;
     private readonly HybridClock _clock;
     private readonly TimeProvider _time;
-    private readonly CurrentTrust _current;
+    private readonly CurrentTrust _currentTrust;
     private readonly IActorRef _gossip;
-    private readonly AuthorRateLimiter _rated = new(perWindow: 1, RatingWindow, MaxRatedPeers);
-    private readonly Dictionary<string, ReputationCommands.Replayed> _replays = new(StringComparer.Ordinal);
-    private readonly List<ReputationCommands.CallCompleted> _calls = [];
+    private readonly AuthorRateLimiter _autoRatingLimiter = new(perWindow: 1, RatingWindow, MaxRatedPeers);
+    private readonly Dictionary<string, ReputationCommands.Replayed> _pendingReplays = new(StringComparer.Ordinal);
+    private readonly List<ReputationCommands.CallCompleted> _pendingCalls = [];
     private ReputationState _state;
 
     public ReputationActor(PeerIdentity identity, HybridClock clock, TimeProvider time, LearningOptions options, CurrentTrust current, IActorRef gossip)
@@ -44,14 +44,14 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         _identity = identity;
         _clock = clock;
         _time = time;
-        _current = current;
+        _currentTrust = current;
         _gossip = gossip;
         var empty = ReputationState.Empty(identity.PeerId.ToString(), options.Confirmations);
         _state = empty;
 
         Recover<IReputationEvent>(e => _state = _state.Apply(e));
         Recover<SnapshotOffer>(offer => _state = ((ReputationSnapshot)offer.Snapshot).Restore(empty));
-        Recover<RecoveryCompleted>(_ => Begin());
+        Recover<RecoveryCompleted>(_ => OnRecoveryCompleted());
 
         Command<ReputationCommands.Replayed>(OnReplayed);
         Command<ReputationCommands.Predicted>(predicted =>
@@ -59,17 +59,17 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         );
         Command<ReplayDue>(due => ApplyReplay(due.Source));
         Command<ReputationCommands.CallCompleted>(OnCalled);
-        Command<CallsDue>(_ => PersistCalls(ActorRefs.Nobody, () => { }));
+        Command<FlushCalls>(_ => PersistCalls(ActorRefs.Nobody, () => { }));
         CommandAfterCalls<ReputationCommands.Rate>(OnRate);
         CommandAfterCalls<ReputationCommands.Get>(get =>
         {
             UpdateTrust();
-            Sender.Tell(Explanations.Of(_state, _current.Table, get.PeerId, _time.GetUtcNow()));
+            Sender.Tell(ReputationExplainer.Explain(_state, _currentTrust.Table, get.PeerId, _time.GetUtcNow()));
         });
         CommandAfterCalls<ReputationCommands.GetReputations>(get =>
         {
             UpdateTrust();
-            Sender.Tell(new PeerReputations([.. get.PeerIds.Select(ReputationOf)]));
+            Sender.Tell(new PeerReputations([.. get.PeerIds.Select(GetReputation)]));
         });
         Command<GossipBatch>(OnGossip);
         Command<TrustUpdateDue>(_ => UpdateTrust());
@@ -77,8 +77,8 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         Command<Refusal>(refusal => Log.Warning("Gossip rejected a rating message: {0}", refusal.Message));
     }
 
-    private PeerReputation ReputationOf(string peerId) =>
-        new(peerId, _current.Table.ReputationOf(peerId), _state.Of(peerId).LiedAt is not null && _current.Table.EarnedBy(peerId) == 0);
+    private PeerReputation GetReputation(string peerId) =>
+        new(peerId, _currentTrust.Table.GetReputation(peerId), _state.GetEvidence(peerId).LieDetectedAt is not null && _currentTrust.Table.GetEarnedWeight(peerId) == 0);
 
     /// <summary>The refusal that is returned while the journal is not writable.</summary>
     public static Refusal JournalFailed { get; } =
@@ -90,7 +90,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
 
     protected override object WriteFailedReply => JournalFailed;
 
-    private void Begin()
+    private void OnRecoveryCompleted()
     {
         UpdateTrust();
         Timers.StartPeriodicTimer(nameof(TrustUpdateInterval), TrustUpdateDue.Instance, TrustUpdateInterval);
@@ -99,7 +99,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     /// <summary>Throttles reports per source. The first report is applied immediately, and the last report of a burst is applied after a short delay.</summary>
     private void OnReplayed(ReputationCommands.Replayed command)
     {
-        _replays[command.Source] = command with { Replays = [.. command.Replays.Take(MaxReplays)] };
+        _pendingReplays[command.Source] = command with { Replays = [.. command.Replays.Take(MaxReplays)] };
         if (!Timers.IsTimerActive(command.Source))
         {
             ApplyReplay(command.Source);
@@ -108,7 +108,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
 
     private void ApplyReplay(string source)
     {
-        if (!_replays.Remove(source, out var command))
+        if (!_pendingReplays.Remove(source, out var command))
         {
             return;
         }
@@ -117,11 +117,11 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         PersistUpdate(_state.Decide(command, _time.GetUtcNow()));
     }
 
-    private void PersistUpdate(ReplaysUpdated? taken)
+    private void PersistUpdate(ReplaysUpdated? update)
     {
-        if (taken is not null)
+        if (update is not null)
         {
-            Persist(taken, e =>
+            Persist(update, e =>
             {
                 Apply(e);
                 UpdateTrust();
@@ -132,8 +132,8 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     /// <summary>Persists the first call immediately and batches the calls of a burst into shared commits.</summary>
     private void OnCalled(ReputationCommands.CallCompleted command)
     {
-        _calls.Add(command);
-        if (_calls.Count >= CallsPerWrite || !Timers.IsTimerActive(CallsDue.Instance))
+        _pendingCalls.Add(command);
+        if (_pendingCalls.Count >= MaxCallsPerWrite || !Timers.IsTimerActive(FlushCalls.Instance))
         {
             PersistCalls(ActorRefs.Nobody, () => { });
         }
@@ -142,25 +142,25 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     /// <summary>Registers a handler that runs after all pending calls are persisted, for commands whose replies depend on those calls.</summary>
     private void CommandAfterCalls<T>(Action<T> handler) => Command<T>(command => PersistCalls(Sender, () => handler(command)));
 
-    private void PersistCalls(IActorRef replyTo, Action then)
+    private void PersistCalls(IActorRef replyTo, Action onPersisted)
     {
-        var recorded = _state.Decide(_calls, _time.GetUtcNow());
-        _calls.Clear();
+        var recorded = _state.Decide(_pendingCalls, _time.GetUtcNow());
+        _pendingCalls.Clear();
         if (recorded.Count == 0)
         {
-            then();
+            onPersisted();
             return;
         }
 
-        Timers.StartSingleTimer(CallsDue.Instance, CallsDue.Instance, CallsInterval);
-        PersistAllFor(replyTo, recorded, OnCallRecorded, then);
+        Timers.StartSingleTimer(FlushCalls.Instance, FlushCalls.Instance, CallFlushInterval);
+        PersistAllFor(replyTo, recorded, OnCallRecorded, onPersisted);
     }
 
     private void OnCallRecorded(CallRecorded call)
     {
         Apply(call);
-        UpdateTrustSoon();
-        if (call.Receipt is { } receipt && _rated.TryAcquire(call.PeerId, call.At))
+        ScheduleTrustUpdate();
+        if (call.Receipt is { } receipt && _autoRatingLimiter.TryAcquire(call.PeerId, call.At))
         {
             Publish(receipt, Ratings.Seal(_identity, receipt, call.Ok ? 1 : -1, _clock.Next()));
         }
@@ -169,7 +169,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     private void OnRate(ReputationCommands.Rate command)
     {
         var time = _clock.Next();
-        var (events, receipts, refusal) = _state.Decide(command, Ratings.StampOf(time), _time.GetUtcNow());
+        var (events, receipts, refusal) = _state.Decide(command, Ratings.EncodeStamp(time), _time.GetUtcNow());
         if (refusal is not null)
         {
             Sender.Tell(refusal);
@@ -181,7 +181,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
             UpdateTrust();
             foreach (var receipt in receipts)
             {
-                Publish(receipt, Ratings.Seal(_identity, receipt, command.Value, time, ReputationState.ScopeOf(command)));
+                Publish(receipt, Ratings.Seal(_identity, receipt, command.Value, time, ReputationState.GetScope(command)));
             }
 
             Sender.Tell(new PeersRated([.. events.Select(rating => rating.Ratee)], receipts.Count));
@@ -191,7 +191,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     private void OnGossip(GossipBatch batch)
     {
         var now = _time.GetUtcNow();
-        var taken = new List<RatingAccepted>();
+        var accepted = new List<RatingAccepted>();
         var state = _state;
         foreach (
             var verified in batch
@@ -200,22 +200,22 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
                 .Where(verified => verified.Rater != _state.Self)
         )
         {
-            if (state.Decide(verified, now) is { } news)
+            if (state.Decide(verified, now) is { } evt)
             {
-                taken.Add(news);
-                state = state.Apply(news);
+                accepted.Add(evt);
+                state = state.Apply(evt);
             }
         }
 
-        if (taken.Count == 0)
+        if (accepted.Count == 0)
         {
             Sender.Tell(Akka.Done.Instance);
             return;
         }
 
-        PersistAllFor(Sender, taken, Apply, () =>
+        PersistAllFor(Sender, accepted, Apply, () =>
         {
-            UpdateTrustSoon();
+            ScheduleTrustUpdate();
             Sender.Tell(Akka.Done.Instance);
         });
     }
@@ -230,10 +230,10 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     private void Apply(IReputationEvent e)
     {
         _state = _state.Apply(e);
-        SaveSnapshotEvery(EventsPerSnapshot, () => ReputationSnapshot.Of(_state));
+        SaveSnapshotEvery(EventsPerSnapshot, () => ReputationSnapshot.FromState(_state));
     }
 
-    private void UpdateTrustSoon()
+    private void ScheduleTrustUpdate()
     {
         if (!Timers.IsTimerActive(nameof(TrustUpdateDue)))
         {
@@ -241,13 +241,13 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         }
     }
 
-    private void UpdateTrust() => _current.Update(TrustTable.Of(_state, _time.GetUtcNow()));
+    private void UpdateTrust() => _currentTrust.Update(TrustTable.From(_state, _time.GetUtcNow()));
 
     private sealed record ReplayDue(string Source);
 
-    private sealed record CallsDue
+    private sealed record FlushCalls
     {
-        public static readonly CallsDue Instance = new();
+        public static readonly FlushCalls Instance = new();
     }
 
     private sealed record TrustUpdateDue

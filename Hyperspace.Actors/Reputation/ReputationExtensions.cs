@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>Extension methods that add reputation tracking to a peer.</summary>
 public static class ReputationExtensions
 {
-    private const string CopyName = "trust";
-    private static readonly TimeSpan CopyPause = TimeSpan.FromSeconds(1);
+    private const string ReadCopyName = "trust";
+    private static readonly TimeSpan ReadCopyInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Registers <see cref="ITrust"/> as a service that any component can read.</summary>
@@ -36,7 +36,7 @@ public static class ReputationExtensions
                 {
                     if (PeerCluster.For(system) is not null)
                     {
-                        var write = ReadCopies.CreatePublisher(system, CopyName, CopyPause);
+                        var write = ReadCopies.CreatePublisher(system, ReadCopyName, ReadCopyInterval);
                         resolver.GetService<CurrentTrust>().Changed = table => write(table.ToCopy);
                     }
 
@@ -73,6 +73,6 @@ public static class ReputationExtensions
     internal static AkkaConfigurationBuilder WithTrustCopy(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
             (system, _, resolver) =>
-                ReadCopies.Subscribe<TrustTable.Copy>(system, CopyName, copy => resolver.GetService<CurrentTrust>().Update(TrustTable.Of(copy)))
+                ReadCopies.Subscribe<TrustTable.Copy>(system, ReadCopyName, copy => resolver.GetService<CurrentTrust>().Update(TrustTable.From(copy)))
         );
 }

@@ -7,14 +7,14 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>A snapshot of the reputation state. Use <see cref="Restore"/> to convert it back.</summary>
-internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerExperience> Peers, IReadOnlyList<VerifiedReceipt> Receipts)
+internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEvidence> Peers, IReadOnlyList<VerifiedReceipt> Receipts)
 {
     /// <summary>Creates a snapshot of the state.</summary>
-    public static ReputationSnapshot Of(ReputationState state) => new(state.Peers, state.Receipts);
+    public static ReputationSnapshot FromState(ReputationState state) => new(state.Peers, state.Receipts);
 
     /// <summary>Restores the state. <paramref name="empty"/> provides the peer id and the options.</summary>
     public ReputationState Restore(ReputationState empty) =>
-        Receipts.Aggregate(Peers.Aggregate(empty, (state, p) => state.Restored(p.Key, p.Value)), (state, receipt) => state.WithReceipt(receipt));
+        Receipts.Aggregate(Peers.Aggregate(empty, (state, p) => state.WithRestoredPeer(p.Key, p.Value)), (state, receipt) => state.WithReceipt(receipt));
 }
 
 /// <summary>The journal serialization of <see cref="IReputationEvent"/> records and of the reputation snapshot.</summary>
@@ -39,7 +39,7 @@ internal static class ReputationJournal
                         }),
                     },
                 },
-                m => new ReplaysUpdated(m.Source, [.. m.Replays.Select(r => new Replay(r.PeerId, r.Agreed, r.Disagreed))], At(m.AtTicks))
+                m => new ReplaysUpdated(m.Source, [.. m.Replays.Select(r => new Replay(r.PeerId, r.Agreed, r.Disagreed))], FromTicks(m.AtTicks))
             )
             .Map<CallRecorded, CallNotedV1>(
                 "reputation-call:1",
@@ -52,7 +52,7 @@ internal static class ReputationJournal
                     Receipt = e.Receipt is { } receipt ? ByteString.CopyFrom(receipt.Bytes.Span) : ByteString.Empty,
                     SessionId = e.Receipt?.SessionId ?? "",
                 },
-                m => new CallRecorded(m.PeerId, m.Ok, m.Paid, At(m.AtTicks), m.Receipt.IsEmpty ? null : Receipt(m.Receipt, m.SessionId))
+                m => new CallRecorded(m.PeerId, m.Ok, m.Paid, FromTicks(m.AtTicks), m.Receipt.IsEmpty ? null : ReadReceipt(m.Receipt, m.SessionId))
             )
             .Map<RatingAccepted, RatingTakenV1>(
                 "reputation-rating:1",
@@ -60,94 +60,94 @@ internal static class ReputationJournal
                 {
                     Ratee = e.Ratee,
                     Rater = e.Rater,
-                    Entry = Entry(e.Entry),
+                    Entry = ConvertEntry(e.Entry),
                     AtTicks = e.At.UtcTicks,
                     Scope = (int)e.Scope,
                     RatedId = e.RatedId ?? "",
                 },
-                m => new RatingAccepted(m.Ratee, m.Rater, Entry(m.Entry), At(m.AtTicks))
+                m => new RatingAccepted(m.Ratee, m.Rater, ConvertEntry(m.Entry), FromTicks(m.AtTicks))
                 {
                     Scope = (RatingScope)m.Scope,
                     RatedId = m.RatedId.Length > 0 ? m.RatedId : null,
                 }
             )
-            .Map<ReputationSnapshot, ReputationSnapshotV1>("reputation-snapshot:1", Snapshot, Snapshot);
+            .Map<ReputationSnapshot, ReputationSnapshotV1>("reputation-snapshot:1", ConvertSnapshot, ConvertSnapshot);
 
-    private static ReputationSnapshotV1 Snapshot(ReputationSnapshot snapshot) =>
+    private static ReputationSnapshotV1 ConvertSnapshot(ReputationSnapshot snapshot) =>
         new()
         {
-            Peers = { snapshot.Peers.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => Peer(p.Key, p.Value)) },
+            Peers = { snapshot.Peers.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => ConvertPeer(p.Key, p.Value)) },
             Receipts =
             {
                 snapshot.Receipts.Select(r => new HeldReceiptV1
                 {
                     Envelope = ByteString.CopyFrom(r.Bytes.Span),
                     SessionId = r.SessionId ?? "",
-                    Against = r.Against,
+                    Against = r.FailureWeight,
                 }),
             },
         };
 
-    private static ReputationSnapshot Snapshot(ReputationSnapshotV1 message) =>
+    private static ReputationSnapshot ConvertSnapshot(ReputationSnapshotV1 message) =>
         new(
-            message.Peers.ToDictionary(p => p.PeerId, Peer, StringComparer.Ordinal),
-            [.. message.Receipts.Select(r => Receipt(r.Envelope, r.SessionId) with { Against = r.Against })]
+            message.Peers.ToDictionary(p => p.PeerId, ConvertPeer, StringComparer.Ordinal),
+            [.. message.Receipts.Select(r => ReadReceipt(r.Envelope, r.SessionId) with { FailureWeight = r.Against })]
         );
 
-    private static PeerV1 Peer(string peerId, PeerExperience record) =>
+    private static PeerV1 ConvertPeer(string peerId, PeerEvidence record) =>
         new()
         {
             PeerId = peerId,
-            Replays = { record.Replays.Select(r => new SourceV1 { Source = r.Key, Tally = Count(r.Value) }) },
-            Recent = Count(record.Recent),
-            CaughtAtTicks = record.LiedAt?.UtcTicks ?? 0,
-            SinceCaught = Count(record.SinceLie),
-            Calls = Count(record.Calls),
-            CallsAtTicks = record.CallsAt.UtcTicks,
+            Replays = { record.Replays.Select(r => new SourceV1 { Source = r.Key, Tally = ConvertTally(r.Value) }) },
+            Recent = ConvertTally(record.RecentPredictions),
+            CaughtAtTicks = record.LieDetectedAt?.UtcTicks ?? 0,
+            SinceCaught = ConvertTally(record.PredictionsSinceLie),
+            Calls = ConvertTally(record.Calls),
+            CallsAtTicks = record.CallsUpdatedAt.UtcTicks,
             PaidCalls = record.PaidCalls,
-            Raters = { record.Ratings.Raters.Select(r => new RaterV1 { PeerId = r.Key, Entries = { r.Value.Values.Select(Entry) } }) },
+            Raters = { record.Ratings.Raters.Select(r => new RaterV1 { PeerId = r.Key, Entries = { r.Value.Values.Select(ConvertEntry) } }) },
         };
 
-    private static PeerExperience Peer(PeerV1 message) =>
+    private static PeerEvidence ConvertPeer(PeerV1 message) =>
         new()
         {
-            Replays = PeerExperience.Empty.Replays.AddRange(message.Replays.Select(r => KeyValuePair.Create(r.Source, Count(r.Tally)))),
-            Recent = Count(message.Recent),
-            LiedAt = message.CaughtAtTicks == 0 ? null : At(message.CaughtAtTicks),
-            SinceLie = Count(message.SinceCaught),
-            Calls = Count(message.Calls),
-            CallsAt = At(message.CallsAtTicks),
+            Replays = PeerEvidence.Empty.Replays.AddRange(message.Replays.Select(r => KeyValuePair.Create(r.Source, ConvertTally(r.Tally)))),
+            RecentPredictions = ConvertTally(message.Recent),
+            LieDetectedAt = message.CaughtAtTicks == 0 ? null : FromTicks(message.CaughtAtTicks),
+            PredictionsSinceLie = ConvertTally(message.SinceCaught),
+            Calls = ConvertTally(message.Calls),
+            CallsUpdatedAt = FromTicks(message.CallsAtTicks),
             PaidCalls = message.PaidCalls,
-            Ratings = RatingBook.Restored(message.Raters.Select(rater => (rater.PeerId, rater.Entries.Select(Entry)))),
+            Ratings = RatingBook.Restore(message.Raters.Select(rater => (rater.PeerId, rater.Entries.Select(ConvertEntry)))),
         };
 
-    private static RatingEntryV1 Entry(RatingEntry entry) =>
+    private static RatingEntryV1 ConvertEntry(RatingEntry entry) =>
         new()
         {
             ReceiptId = entry.ReceiptId,
             Value = entry.Value,
-            Micros = entry.Micros,
+            Micros = entry.PaidMicroUnits,
             PaidAtTicks = entry.PaidAt.UtcTicks,
             Stamp = entry.Stamp,
             Scope = (int)entry.Scope,
             Session = entry.Session,
         };
 
-    private static RatingEntry Entry(RatingEntryV1 message) =>
-        new(message.ReceiptId, message.Value, message.Micros, At(message.PaidAtTicks), message.Stamp)
+    private static RatingEntry ConvertEntry(RatingEntryV1 message) =>
+        new(message.ReceiptId, message.Value, message.Micros, FromTicks(message.PaidAtTicks), message.Stamp)
         {
             Scope = (RatingScope)message.Scope,
             Session = message.Session,
         };
 
-    private static TallyV1 Count(Tally tally) => new() { For = tally.For, Against = tally.Against };
+    private static TallyV1 ConvertTally(Tally tally) => new() { For = tally.For, Against = tally.Against };
 
-    private static Tally Count(TallyV1? message) => new(message?.For ?? 0, message?.Against ?? 0);
+    private static Tally ConvertTally(TallyV1? message) => new(message?.For ?? 0, message?.Against ?? 0);
 
-    private static DateTimeOffset At(long ticks) => new(ticks, TimeSpan.Zero);
+    private static DateTimeOffset FromTicks(long ticks) => new(ticks, TimeSpan.Zero);
 
     /// <summary>Reads a receipt that was verified before it was persisted.</summary>
-    private static VerifiedReceipt Receipt(ByteString envelope, string sessionId) =>
+    private static VerifiedReceipt ReadReceipt(ByteString envelope, string sessionId) =>
         Ratings.ReadReceipt(envelope.Memory, out var reason) is { } receipt
             ? receipt with
             {

@@ -4,11 +4,11 @@ namespace Hyperspace.Actors.Reputation;
 internal static class ReputationLimits
 {
     /// <summary>The maximum number of tracked peers. Peers with the least evidence are evicted first.</summary>
-    public const int Peers = 10_000;
+    public const int MaxPeers = 10_000;
 
     /// <summary>The maximum number of ratings for all peers combined.</summary>
-    public const int Ratings = 16_384;
+    public const int MaxRatings = 16_384;
 
     /// <summary>The maximum number of receipts for this peer's payments that are retained to back ratings. The oldest receipts are evicted first.</summary>
-    public const int Receipts = 512;
+    public const int MaxReceipts = 512;
 }

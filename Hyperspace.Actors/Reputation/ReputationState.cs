@@ -6,25 +6,25 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// The immutable evidence that this peer has about other peers, from which <see cref="TrustTable"/> is derived. When <see cref="ReputationLimits.Peers"/> or
-/// <see cref="ReputationLimits.Ratings"/> is exceeded, the entries with the least evidence are evicted (see <see cref="Eviction"/>).
+/// The immutable evidence that this peer has about other peers, from which <see cref="TrustTable"/> is derived. When <see cref="ReputationLimits.MaxPeers"/> or
+/// <see cref="ReputationLimits.MaxRatings"/> is exceeded, the entries with the least evidence are evicted (see <see cref="ReputationEviction"/>).
 /// </summary>
 internal sealed class ReputationState
 {
-    private const string OwnRatingId = "own";
+    private const string LocalRatingId = "own";
 
     // Evict in batches, because each eviction ranks all ratings.
-    private const int RatingsAfterEviction = ReputationLimits.Ratings / 8 * 7;
-    private readonly ImmutableDictionary<string, PeerExperience> _peers;
-    private readonly int _ratings;
-    private readonly HeldReceipts _receipts;
+    private const int RatingsAfterEviction = ReputationLimits.MaxRatings / 8 * 7;
+    private readonly ImmutableDictionary<string, PeerEvidence> _peers;
+    private readonly int _ratingCount;
+    private readonly ReceiptHistory _receipts;
 
-    private ReputationState(string self, int confirmations, ImmutableDictionary<string, PeerExperience> peers, int ratings, HeldReceipts receipts)
+    private ReputationState(string self, int confirmations, ImmutableDictionary<string, PeerEvidence> peers, int ratings, ReceiptHistory receipts)
     {
         Self = self;
-        Confirmations = confirmations;
+        RequiredConfirmations = confirmations;
         _peers = peers;
-        _ratings = ratings;
+        _ratingCount = ratings;
         _receipts = receipts;
     }
 
@@ -32,23 +32,23 @@ internal sealed class ReputationState
     public string Self { get; }
 
     /// <summary>The number of trusted peers that must exist before unconfirmed peers are quarantined.</summary>
-    public int Confirmations { get; }
+    public int RequiredConfirmations { get; }
 
     /// <summary>The evidence, by peer id.</summary>
-    public IReadOnlyDictionary<string, PeerExperience> Peers => _peers;
+    public IReadOnlyDictionary<string, PeerEvidence> Peers => _peers;
 
     /// <summary>The receipts for this peer's payments, oldest first.</summary>
     public ImmutableList<VerifiedReceipt> Receipts => _receipts.OldestFirst;
 
     /// <summary>Creates a state with no evidence.</summary>
     public static ReputationState Empty(string self, int confirmations) =>
-        new(self, confirmations, ImmutableDictionary.Create<string, PeerExperience>(StringComparer.Ordinal), 0, HeldReceipts.None);
+        new(self, confirmations, ImmutableDictionary.Create<string, PeerEvidence>(StringComparer.Ordinal), 0, ReceiptHistory.Empty);
 
     /// <summary>Returns the evidence about a peer, which is empty for an unknown peer.</summary>
-    public PeerExperience Of(string peerId) => _peers.GetValueOrDefault(peerId) ?? PeerExperience.Empty;
+    public PeerEvidence GetEvidence(string peerId) => _peers.GetValueOrDefault(peerId) ?? PeerEvidence.Empty;
 
     /// <summary>Returns true if a peer has earned any trust.</summary>
-    public bool Trusts(string peerId, DateTimeOffset now) => peerId == Self || TrustRules.Raw(Of(peerId), Confirmations, now) > 0;
+    public bool IsTrusted(string peerId, DateTimeOffset now) => peerId == Self || TrustRules.GetRawScore(GetEvidence(peerId), RequiredConfirmations, now) > 0;
 
     /// <summary>
     /// Returns an event with the authors whose counts changed, or null if there are none. Authors that would be evicted immediately are omitted.
@@ -57,11 +57,11 @@ internal sealed class ReputationState
     {
         var changed = command
             .Replays.Where(r => r.PeerId != Self && double.IsFinite(r.Agreed) && double.IsFinite(r.Disagreed) && r.Agreed >= 0 && r.Disagreed >= 0)
-            .Concat(command.Source == ReplaySources.Recent ? Ended(command.Source) : [])
+            .Concat(command.Source == ReplaySources.Recent ? ResetAuthors(command.Source) : [])
             .DistinctBy(r => r.PeerId, StringComparer.Ordinal)
-            .Where(r => Of(r.PeerId).Replays.GetValueOrDefault(command.Source) != new Tally(r.Agreed, r.Disagreed))
+            .Where(r => GetEvidence(r.PeerId).Replays.GetValueOrDefault(command.Source) != new Tally(r.Agreed, r.Disagreed))
             .ToList();
-        if (changed.Count(r => !_peers.ContainsKey(r.PeerId)) > ReputationLimits.Peers - _peers.Count)
+        if (changed.Count(r => !_peers.ContainsKey(r.PeerId)) > ReputationLimits.MaxPeers - _peers.Count)
         {
             var after = Apply(new ReplaysUpdated(command.Source, changed, now));
             changed.RemoveAll(r => !after._peers.ContainsKey(r.PeerId));
@@ -76,7 +76,7 @@ internal sealed class ReputationState
         var source = ReplaySources.Predictions(command.Source);
         var sums = command
             .Added.GroupBy(r => r.PeerId, StringComparer.Ordinal)
-            .Select(g => (g.Key, Sum: g.Aggregate(Of(g.Key).Replays.GetValueOrDefault(source), (sum, r) => sum + new Tally(r.Agreed, r.Disagreed))))
+            .Select(g => (g.Key, Sum: g.Aggregate(GetEvidence(g.Key).Replays.GetValueOrDefault(source), (sum, r) => sum + new Tally(r.Agreed, r.Disagreed))))
             .Select(s => new Replay(s.Key, s.Sum.For, s.Sum.Against));
         return Decide(new ReputationCommands.Replayed(source, [.. sums]), now);
     }
@@ -88,12 +88,12 @@ internal sealed class ReputationState
     public CallRecorded? Decide(ReputationCommands.CallCompleted command, DateTimeOffset now)
     {
         var receipt = command.Paid?.Receipt is { } bytes ? Ratings.ReadReceipt(bytes, out _) : null;
-        var isOurs =
+        var isValidReceipt =
             receipt is not null
             && receipt.Payee == command.PeerId
             && receipt.Content.Payer == Self
-            && IsTrue(receipt, command.Paid!, now)
-            && !_receipts.HasOneFor(receipt);
+            && MatchesPayment(receipt, command.Paid!, now)
+            && !_receipts.ContainsRequest(receipt);
         return command.PeerId == Self
             ? null
             : new CallRecorded(
@@ -101,7 +101,7 @@ internal sealed class ReputationState
                 command.Ok,
                 command.Paid is not null,
                 now,
-                isOurs ? receipt! with { SessionId = command.SessionId?.Value } : null
+                isValidReceipt ? receipt! with { SessionId = command.SessionId?.Value } : null
             );
     }
 
@@ -128,8 +128,8 @@ internal sealed class ReputationState
     public RatingAccepted? Decide(VerifiedRating verified, DateTimeOffset now) =>
         verified.Rater == verified.Ratee
         || verified.Ratee == Self
-        || (_peers.Count >= ReputationLimits.Peers && !_peers.ContainsKey(verified.Ratee) && !Trusts(verified.Rater, now))
-        || Rated(Of(verified.Ratee), verified.Rater, verified.Entry, now).Ratings == Of(verified.Ratee).Ratings
+        || (_peers.Count >= ReputationLimits.MaxPeers && !_peers.ContainsKey(verified.Ratee) && !IsTrusted(verified.Rater, now))
+        || AddRating(GetEvidence(verified.Ratee), verified.Rater, verified.Entry, now).Ratings == GetEvidence(verified.Ratee).Ratings
             ? null
             : new RatingAccepted(verified.Ratee, verified.Rater, verified.Entry, now);
 
@@ -162,7 +162,7 @@ internal sealed class ReputationState
         }
 
         var receipts = Receipts
-            .Where(r => command.PeerId is { } peer ? r.Payee == peer : IsOn(r, ScopeOf(command), command.SessionId?.Value ?? command.RequestId))
+            .Where(r => command.PeerId is { } peer ? r.Payee == peer : IsInScope(r, GetScope(command), command.SessionId?.Value ?? command.RequestId))
             .GroupBy(r => r.Payee, StringComparer.Ordinal)
             .Select(g => g.Last())
             .ToList();
@@ -170,12 +170,12 @@ internal sealed class ReputationState
         return peers.Count == 0
             ? Refused("No receipt was found for this session or request. Rate the provider by its peerId instead.")
             : (
-                peers.ConvertAll(p => new RatingAccepted(p, Self, new RatingEntry(OwnRatingId, command.Value, (ulong)RatingBook.FullMicros, now, stamp), now)
+                peers.ConvertAll(p => new RatingAccepted(p, Self, new RatingEntry(LocalRatingId, command.Value, (ulong)RatingBook.FullWeightMicroUnits, now, stamp), now)
                 {
-                    Scope = ScopeOf(command),
+                    Scope = GetScope(command),
                     RatedId = command.SessionId?.Value ?? command.RequestId,
                 }),
-                [.. receipts.Where(r => Ratings.IsFresh(r, now))],
+                [.. receipts.Where(r => Ratings.CanRate(r, now))],
                 null
             );
 
@@ -184,7 +184,7 @@ internal sealed class ReputationState
     }
 
     /// <summary>Returns the scope of calls that a rating request applies to.</summary>
-    public static RatingScope ScopeOf(ReputationCommands.Rate command) =>
+    public static RatingScope GetScope(ReputationCommands.Rate command) =>
         command.PeerId is not null ? RatingScope.OfPeer
         : command.SessionId is not null ? RatingScope.OfSession
         : RatingScope.OfCall;
@@ -194,31 +194,31 @@ internal sealed class ReputationState
         (
             e switch
             {
-                ReplaysUpdated taken => taken.Replays.Aggregate(this, (state, replay) =>
-                    state.With(replay.PeerId, p => p.Replayed(taken.Source, new Tally(replay.Agreed, replay.Disagreed), taken.At))
+                ReplaysUpdated updated => updated.Replays.Aggregate(this, (state, replay) =>
+                    state.With(replay.PeerId, p => p.WithReplay(updated.Source, new Tally(replay.Agreed, replay.Disagreed), updated.At))
                 ),
                 CallRecorded call => With(call.PeerId, p =>
                         p with
                         {
-                            Calls = (p.Calls * TrustRules.Faded(call.At - p.CallsAt)) + (call.Ok ? new Tally(1, 0) : new Tally(0, 1)),
-                            CallsAt = call.At,
+                            Calls = (p.Calls * TrustRules.GetDecayFactor(call.At - p.CallsUpdatedAt)) + (call.Ok ? new Tally(1, 0) : new Tally(0, 1)),
+                            CallsUpdatedAt = call.At,
                             PaidCalls = p.PaidCalls + (call.Paid ? 1 : 0),
                         }
                     )
-                    .WithReceipt(call.Receipt is { } receipt ? receipt with { Against = call.Ok ? 0 : 1 } : null),
-                RatingAccepted rating => With(rating.Ratee, p => Rated(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
+                    .WithReceipt(call.Receipt is { } receipt ? receipt with { FailureWeight = call.Ok ? 0 : 1 } : null),
+                RatingAccepted rating => With(rating.Ratee, p => AddRating(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
                 _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
             }
-        ).Bounded(e.At);
+        ).EnforceLimits(e.At);
 
     /// <summary>Returns the state with a peer's evidence restored from a snapshot.</summary>
-    public ReputationState Restored(string peerId, PeerExperience record) => With(peerId, _ => record);
+    public ReputationState WithRestoredPeer(string peerId, PeerEvidence record) => With(peerId, _ => record);
 
     /// <summary>Returns the state with a receipt added, or the same instance if the receipt is null.</summary>
     public ReputationState WithReceipt(VerifiedReceipt? receipt) =>
-        receipt is null ? this : new ReputationState(Self, Confirmations, _peers, _ratings, _receipts.With(receipt));
+        receipt is null ? this : new ReputationState(Self, RequiredConfirmations, _peers, _ratingCount, _receipts.Add(receipt));
 
-    private static bool IsOn(VerifiedReceipt receipt, RatingScope scope, string? id) =>
+    private static bool IsInScope(VerifiedReceipt receipt, RatingScope scope, string? id) =>
         scope switch
         {
             RatingScope.OfPeer => true,
@@ -235,14 +235,14 @@ internal sealed class ReputationState
             return this;
         }
 
-        var (against, record, moved) = ((1 - rating.Entry.Value) / 2, Of(rating.Ratee), 0.0);
+        var (against, record, moved) = ((1 - rating.Entry.Value) / 2, GetEvidence(rating.Ratee), 0.0);
         var receipts = Receipts.ToBuilder();
         for (var i = 0; i < receipts.Count; i++)
         {
-            if (receipts[i].Payee == rating.Ratee && IsOn(receipts[i], rating.Scope, rating.RatedId))
+            if (receipts[i].Payee == rating.Ratee && IsInScope(receipts[i], rating.Scope, rating.RatedId))
             {
-                moved += (against - receipts[i].Against) * TrustRules.Faded(record.CallsAt - receipts[i].PaidAt);
-                receipts[i] = receipts[i] with { Against = against };
+                moved += (against - receipts[i].FailureWeight) * TrustRules.GetDecayFactor(record.CallsUpdatedAt - receipts[i].PaidAt);
+                receipts[i] = receipts[i] with { FailureWeight = against };
             }
         }
 
@@ -252,53 +252,53 @@ internal sealed class ReputationState
                 ? (record.Calls.Count * against) - record.Calls.Against
                 : Math.Clamp(moved, -record.Calls.Against, record.Calls.For);
         var next = With(rating.Ratee, p => p with { Calls = new Tally(p.Calls.For - moved, p.Calls.Against + moved) });
-        return new ReputationState(Self, Confirmations, next._peers, next._ratings, _receipts with { OldestFirst = receipts.ToImmutable() });
+        return new ReputationState(Self, RequiredConfirmations, next._peers, next._ratingCount, _receipts with { OldestFirst = receipts.ToImmutable() });
     }
 
     /// <summary>
     /// Returns zero counts that reset the authors that a report omits. This applies only to the source for recent outcomes, which omits authors that have
     /// published nothing recently. Other sources omit authors that can no longer be compared, and those authors' counts remain valid.
     /// </summary>
-    private IEnumerable<Replay> Ended(string source) => _peers.Where(p => p.Value.Replays.ContainsKey(source)).Select(p => new Replay(p.Key, 0, 0));
+    private IEnumerable<Replay> ResetAuthors(string source) => _peers.Where(p => p.Value.Replays.ContainsKey(source)).Select(p => new Replay(p.Key, 0, 0));
 
     /// <summary>
     /// Returns true if a receipt matches the currency, amount and time of the actual payment. Without this check, a payee could control the weight of its
     /// customers' ratings.
     /// </summary>
-    private static bool IsTrue(VerifiedReceipt receipt, PaidCall paid, DateTimeOffset now)
+    private static bool MatchesPayment(VerifiedReceipt receipt, PaidCall paid, DateTimeOffset now)
     {
         var amount = receipt.Content.AmountMicro;
         return receipt.Content.Currency == paid.Cost.Currency.ToString()
-            && Ratings.IsOf(receipt, paid.StartedAt, now)
+            && Ratings.WasSignedDuring(receipt, paid.StartedAt, now)
             && (amount == paid.Cost.MicroUnits || (paid.IsStream && amount < paid.Cost.MicroUnits));
     }
 
-    private PeerExperience Rated(PeerExperience ratee, string rater, RatingEntry entry, DateTimeOffset at) =>
+    private PeerEvidence AddRating(PeerEvidence ratee, string rater, RatingEntry entry, DateTimeOffset at) =>
         ratee with
         {
-            Ratings = ratee.Ratings.With(rater, entry, Self, r => Trusts(r, at)),
+            Ratings = ratee.Ratings.With(rater, entry, Self, r => IsTrusted(r, at)),
         };
 
-    private ReputationState With(string peerId, Func<PeerExperience, PeerExperience> change)
+    private ReputationState With(string peerId, Func<PeerEvidence, PeerEvidence> change)
     {
-        var before = Of(peerId);
+        var before = GetEvidence(peerId);
         var after = change(before);
-        return new ReputationState(Self, Confirmations, _peers.SetItem(peerId, after), _ratings - before.Ratings.Count + after.Ratings.Count, _receipts);
+        return new ReputationState(Self, RequiredConfirmations, _peers.SetItem(peerId, after), _ratingCount - before.Ratings.Count + after.Ratings.Count, _receipts);
     }
 
-    private ReputationState Bounded(DateTimeOffset now)
+    private ReputationState EnforceLimits(DateTimeOffset now)
     {
         var state = this;
-        if (_peers.Count > ReputationLimits.Peers)
+        if (_peers.Count > ReputationLimits.MaxPeers)
         {
-            var forgotten = Eviction.Peers(this, _peers.Count - ReputationLimits.Peers, now).ToList();
-            state = new ReputationState(Self, Confirmations, _peers.RemoveRange(forgotten), _ratings - forgotten.Sum(p => Of(p).Ratings.Count), _receipts);
+            var evicted = ReputationEviction.SelectPeers(this, _peers.Count - ReputationLimits.MaxPeers, now).ToList();
+            state = new ReputationState(Self, RequiredConfirmations, _peers.RemoveRange(evicted), _ratingCount - evicted.Sum(p => GetEvidence(p).Ratings.Count), _receipts);
         }
 
-        return state._ratings <= ReputationLimits.Ratings
+        return state._ratingCount <= ReputationLimits.MaxRatings
             ? state
-            : Eviction
-                .Ratings(state, RatingsAfterEviction, now)
-                .Aggregate(state, (kept, ratings) => kept.With(ratings.Key, p => p with { Ratings = p.Ratings.Without(ratings) }));
+            : ReputationEviction
+                .SelectRatings(state, RatingsAfterEviction, now)
+                .Aggregate(state, (current, ratings) => current.With(ratings.Key, p => p with { Ratings = p.Ratings.Without(ratings) }));
     }
 }

@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Reputation;
 internal readonly record struct Tally(double For, double Against)
 {
     /// <summary>Creates a tally with a single outcome.</summary>
-    public static Tally Of(bool good) => good ? new Tally(1, 0) : new Tally(0, 1);
+    public static Tally FromOutcome(bool good) => good ? new Tally(1, 0) : new Tally(0, 1);
 
     /// <summary>The total number of outcomes.</summary>
     public double Count => For + Against;
@@ -13,10 +13,10 @@ internal readonly record struct Tally(double For, double Against)
     /// Returns the lower bound of the Wilson score interval for the share of positive outcomes, at <paramref name="z"/> standard deviations. Returns 0 for an
     /// empty tally.
     /// </summary>
-    public double Lower(double z) => Count > 0 ? Math.Max(0, Centre(z) - Half(z)) : 0;
+    public double LowerBound(double z) => Count > 0 ? Math.Max(0, Center(z) - HalfWidth(z)) : 0;
 
     /// <summary>Returns the upper bound of the Wilson score interval for the share of positive outcomes. Returns 1 for an empty tally.</summary>
-    public double Upper(double z) => Count > 0 ? Math.Min(1, Centre(z) + Half(z)) : 1;
+    public double UpperBound(double z) => Count > 0 ? Math.Min(1, Center(z) + HalfWidth(z)) : 1;
 
     /// <summary>Adds two tallies.</summary>
     public static Tally operator +(Tally left, Tally right) => new(left.For + right.For, left.Against + right.Against);
@@ -25,11 +25,11 @@ internal readonly record struct Tally(double For, double Against)
     public static Tally operator *(Tally tally, double factor) => new(tally.For * factor, tally.Against * factor);
 
     /// <summary>Scales the tally down to at most <paramref name="count"/> outcomes, preserving the share of positive outcomes.</summary>
-    public Tally AtMost(double count) => Count > count ? this * (count / Count) : this;
+    public Tally CappedAt(double count) => Count > count ? this * (count / Count) : this;
 
-    private double Centre(double z) => ((For / Count) + (z * z / (2 * Count))) / (1 + (z * z / Count));
+    private double Center(double z) => ((For / Count) + (z * z / (2 * Count))) / (1 + (z * z / Count));
 
-    private double Half(double z)
+    private double HalfWidth(double z)
     {
         var rate = For / Count;
         return z / (1 + (z * z / Count)) * Math.Sqrt((rate * (1 - rate) / Count) + (z * z / (4 * Count * Count)));

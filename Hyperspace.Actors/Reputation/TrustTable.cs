@@ -6,21 +6,21 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>An immutable snapshot of the trust weight and reputation of every peer, computed from all evidence at one point in time.</summary>
 internal sealed class TrustTable
 {
-    private const double OwnCallsCount = 32;
-    private const double RatingsCount = 8;
-    private const double ReplaysCount = 4;
+    private const double MaxCallEvidence = 32;
+    private const double MaxRatingEvidence = 8;
+    private const double MaxReplayEvidence = 4;
 
     private readonly string _self;
     private readonly FrozenDictionary<string, Row> _rows;
     private readonly double _strangerWeight;
     private readonly double _unverifiedWitnessWeight;
 
-    private TrustTable(string self, FrozenDictionary<string, Row> rows, double ofStrangers, double ofOtherWitnesses)
+    private TrustTable(string self, FrozenDictionary<string, Row> rows, double strangerWeight, double unverifiedWitnessWeight)
     {
         _self = self;
         _rows = rows;
-        _strangerWeight = ofStrangers;
-        _unverifiedWitnessWeight = ofOtherWitnesses;
+        _strangerWeight = strangerWeight;
+        _unverifiedWitnessWeight = unverifiedWitnessWeight;
     }
 
     /// <summary>The trust values of one peer.</summary>
@@ -30,7 +30,7 @@ internal sealed class TrustTable
     internal sealed record Copy(string Self, string[] Peers, Row[] Rows, double OfStrangers, double OfOtherWitnesses) : IInternalMessage;
 
     /// <summary>Creates a table from its serializable form.</summary>
-    public static TrustTable Of(Copy copy) =>
+    public static TrustTable From(Copy copy) =>
         new(
             copy.Self,
             copy.Peers.Zip(copy.Rows).ToFrozenDictionary(r => r.First, r => r.Second, StringComparer.Ordinal),
@@ -42,49 +42,49 @@ internal sealed class TrustTable
     public Copy ToCopy() => new(_self, [.. _rows.Keys], [.. _rows.Values], _strangerWeight, _unverifiedWitnessWeight);
 
     /// <summary>Computes the table from <paramref name="state"/> as of <paramref name="now"/>.</summary>
-    public static TrustTable Of(ReputationState state, DateTimeOffset now)
+    public static TrustTable From(ReputationState state, DateTimeOffset now)
     {
-        var raws = state.Peers.ToDictionary(p => p.Key, p => TrustRules.Raw(p.Value, state.Confirmations, now), StringComparer.Ordinal);
-        var verified = state.Peers.Where(p => TrustRules.IsVerified(p.Value) && raws[p.Key] > 0).Select(p => p.Key).ToHashSet(StringComparer.Ordinal);
+        var rawScores = state.Peers.ToDictionary(p => p.Key, p => TrustRules.GetRawScore(p.Value, state.RequiredConfirmations, now), StringComparer.Ordinal);
+        var verified = state.Peers.Where(p => TrustRules.IsVerified(p.Value) && rawScores[p.Key] > 0).Select(p => p.Key).ToHashSet(StringComparer.Ordinal);
 
         // If local outcomes have verified any authors, only those authors set the reference score. Authors that are merely confirmed by other peers do not.
-        var reference = TrustRules.Reference(verified.Count > 0 ? verified.Select(p => raws[p]) : raws.Values);
-        var ofStrangers = raws.Values.Count(raw => raw > 0) < state.Confirmations ? TrustRules.Provisional : 0;
+        var reference = TrustRules.GetReferenceScore(verified.Count > 0 ? verified.Select(p => rawScores[p]) : rawScores.Values);
+        var strangerWeight = rawScores.Values.Count(raw => raw > 0) < state.RequiredConfirmations ? TrustRules.ProvisionalWeight : 0;
         double Earned(string peerId) =>
             peerId == state.Self ? 1
-            : raws.TryGetValue(peerId, out var raw) ? Math.Min(1, raw / reference) * TrustRules.Proven(state.Of(peerId), state.Confirmations)
+            : rawScores.TryGetValue(peerId, out var raw) ? Math.Min(1, raw / reference) * TrustRules.GetVerificationFactor(state.GetEvidence(peerId), state.RequiredConfirmations)
             : 0;
         var rows = state.Peers.ToFrozenDictionary(
             p => p.Key,
             p =>
             {
                 var earned = Earned(p.Key);
-                var weight = earned > 0 || TrustRules.HasEvidence(p.Value, state.Confirmations) || TrustRules.IsDoubted(p.Value) ? earned : ofStrangers;
-                var (reputation, hasNegative) = StandingOf(p.Value, earned, p.Value.Ratings.Weighed(Earned, now), now);
+                var weight = earned > 0 || TrustRules.HasEvidence(p.Value, state.RequiredConfirmations) || TrustRules.IsDoubted(p.Value) ? earned : strangerWeight;
+                var (reputation, hasNegative) = ComputeReputation(p.Value, earned, p.Value.Ratings.GetWeightedTally(Earned, now), now);
                 return new Row(earned, weight, reputation, verified.Contains(p.Key) ? earned : 0, hasNegative);
             },
             StringComparer.Ordinal
         );
-        return new TrustTable(state.Self, rows, ofStrangers, TrustRules.OtherWitnesses(rows.Values.Sum(r => r.Verified), state.Confirmations));
+        return new TrustTable(state.Self, rows, strangerWeight, TrustRules.GetUnverifiedWitnessWeight(rows.Values.Sum(r => r.Verified), state.RequiredConfirmations));
     }
 
     /// <summary>Returns the weight of an author's experience, from 0 to 1.</summary>
-    public double WeightOf(string peerId) =>
+    public double GetWeight(string peerId) =>
         peerId == _self ? 1
         : _rows.TryGetValue(peerId, out var row) ? row.Weight
         : _strangerWeight;
 
     /// <summary>Returns the weight that an author has earned, from 0 to 1, excluding provisional weight.</summary>
-    public double EarnedBy(string peerId) =>
+    public double GetEarnedWeight(string peerId) =>
         peerId == _self ? 1
         : _rows.TryGetValue(peerId, out var row) ? row.Earned
         : 0;
 
     /// <summary>Returns the weight of an author's vote on other authors, from 0 to 1.</summary>
-    public double WitnessWeightOf(string peerId) => Math.Max(_unverifiedWitnessWeight, _rows.TryGetValue(peerId, out var row) ? row.Verified : 0);
+    public double GetWitnessWeight(string peerId) => Math.Max(_unverifiedWitnessWeight, _rows.TryGetValue(peerId, out var row) ? row.Verified : 0);
 
     /// <summary>Returns a provider's reputation, from 0 to 1.</summary>
-    public double ReputationOf(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Reputation : ProviderScore.Unknown;
+    public double GetReputation(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Reputation : ProviderScore.Unknown;
 
     /// <summary>Returns true if the peer has failed calls, negative ratings or false claims on record.</summary>
     public bool HasNegativeEvidence(string peerId) => _rows.TryGetValue(peerId, out var row) && row.HasNegativeEvidence;
@@ -97,16 +97,16 @@ internal sealed class TrustTable
         && _rows.All(r => other._rows.TryGetValue(r.Key, out var row) && row == r.Value);
 
     /// <summary>Returns the evidence for and against a peer as a provider, after capping and decay: local calls, ratings and replays.</summary>
-    public static (Tally Calls, Tally Ratings, Tally Replays) EvidenceOf(PeerExperience record, double earned, Tally ratings, DateTimeOffset now) =>
+    public static (Tally Calls, Tally Ratings, Tally Replays) GetProviderEvidence(PeerEvidence record, double earned, Tally ratings, DateTimeOffset now) =>
         (
-            (record.Calls * TrustRules.Faded(now - record.CallsAt)).AtMost(OwnCallsCount),
-            ratings.AtMost(RatingsCount),
-            record.LiedAt is not null && earned == 0 ? new Tally(0, ReplaysCount) : new Tally(earned * ReplaysCount, 0)
+            (record.Calls * TrustRules.GetDecayFactor(now - record.CallsUpdatedAt)).CappedAt(MaxCallEvidence),
+            ratings.CappedAt(MaxRatingEvidence),
+            record.LieDetectedAt is not null && earned == 0 ? new Tally(0, MaxReplayEvidence) : new Tally(earned * MaxReplayEvidence, 0)
         );
 
-    private static (double Reputation, bool HasNegativeEvidence) StandingOf(PeerExperience record, double earned, Tally ratings, DateTimeOffset now)
+    private static (double Reputation, bool HasNegativeEvidence) ComputeReputation(PeerEvidence record, double earned, Tally ratings, DateTimeOffset now)
     {
-        var (calls, rated, replays) = EvidenceOf(record, earned, ratings, now);
+        var (calls, rated, replays) = GetProviderEvidence(record, earned, ratings, now);
         var sum = calls + rated + replays;
         var reputation = (sum.For + 1) / (sum.Count + 2);
 

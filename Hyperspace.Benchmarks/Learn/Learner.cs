@@ -37,8 +37,8 @@ internal sealed class Learner
         _usesTrust = usesTrust;
         _random = random;
         _reputation = ReputationState.Empty(name, new Actors.Configuration.LearningOptions().Confirmations);
-        Trust = TrustTable.Of(_reputation, DateTimeOffset.UnixEpoch);
-        _getWeight = usesTrust ? Trust.WeightOf : _ => 1;
+        Trust = TrustTable.From(_reputation, DateTimeOffset.UnixEpoch);
+        _getWeight = usesTrust ? Trust.GetWeight : _ => 1;
         _ranker = new OutcomeRanker(Model, name, GetWeight);
     }
 
@@ -108,12 +108,12 @@ internal sealed class Learner
         var others = Model.Authors.Where(a => a != Name).Order(StringComparer.Ordinal).ToList();
         ApplyReplays(
             ReplaySources.Consensus,
-            Consensus.Of(others.ConvertAll(a => AuthorOpinions.Of(a, GetOpinions(a), others.Count)), _random, Trust.WitnessWeightOf),
+            AuthorConsensus.Compute(others.ConvertAll(a => AuthorOpinions.Create(a, GetOpinions(a), others.Count)), _random, Trust.GetWitnessWeight),
             now
         );
         _snapshots.Enqueue(GetRemoteSums());
-        Trust = TrustTable.Of(_reputation, now);
-        _getWeight = ProvisionalTrust.CreateWeightFunction(Model.Authors, Trust.WeightOf, Trust.EarnedBy);
+        Trust = TrustTable.From(_reputation, now);
+        _getWeight = ProvisionalTrust.CreateWeightFunction(Model.Authors, Trust.GetWeight, Trust.GetEarnedWeight);
         _ranker.UpdateWeights(GetWeight);
     }
 
@@ -126,7 +126,7 @@ internal sealed class Learner
         {
             if (LocalOutcomes.Predict(Model.Find(author, outcome.Capability), outcome.Terms.AsSpan(), _ranker.Rarity) is { } good)
             {
-                _predicted[author] = _predicted.GetValueOrDefault(author) + Tally.Of(good == outcome.Good);
+                _predicted[author] = _predicted.GetValueOrDefault(author) + Tally.FromOutcome(good == outcome.Good);
             }
         }
     }

@@ -34,7 +34,7 @@ public class MemberTests(PostgresServer server)
             seller.Process.PeerId
         );
         await Eventually.TrueAsync(() => original.HasNegativeEvidence(id) && copy.HasNegativeEvidence(id));
-        Assert.Equal(original.ReputationOf(id), copy.ReputationOf(id), 0.001);
+        Assert.Equal(original.GetReputation(id), copy.GetReputation(id), 0.001);
 
         await member.LeaveAsync();
         Assert.True((await cluster.Gateway.BuyAsync(seller, 2))["ok"]!.GetValue<bool>());

@@ -110,7 +110,7 @@ public class JudgedRunsTests
                 Runs.Repair(2, 1.0, "yamux", own),
             ]
         );
-        Assert.Equal([new Replay(Runs.Author(2).PeerId.ToString(), 0, 1)], Hyperspace.Actors.Reputation.Agreement.Of(self, claims));
+        Assert.Equal([new Replay(Runs.Author(2).PeerId.ToString(), 0, 1)], Hyperspace.Actors.Reputation.AuthorAgreement.Compute(self, claims));
     }
 
     [Fact]

@@ -24,7 +24,7 @@ public class TrustedRunsTests
         var trust = new OneAuthor(Runs.Author(2).PeerId.ToString());
         await using (
             var store = new ExperienceStore(folder, peer.Identity.PeerId.ToString(), new ExperienceLimits(), NullLogger.Instance, author =>
-                trust.WeightOf(author) > 0
+                trust.GetWeight(author) > 0
             )
         )
         {
@@ -75,12 +75,12 @@ public class TrustedRunsTests
 
         public void Found() => _found = true;
 
-        public double WeightOf(string peerId) => _found && peerId == author ? 1 : 0;
+        public double GetWeight(string peerId) => _found && peerId == author ? 1 : 0;
 
-        public double EarnedBy(string peerId) => WeightOf(peerId);
+        public double GetEarnedWeight(string peerId) => GetWeight(peerId);
 
-        public double WitnessWeightOf(string peerId) => WeightOf(peerId);
+        public double GetWitnessWeight(string peerId) => GetWeight(peerId);
 
-        public double ReputationOf(string peerId) => 0.5;
+        public double GetReputation(string peerId) => 0.5;
     }
 }

@@ -30,7 +30,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
         var (first, envelope) = await heard.NextAsync();
         Assert.Equal(
             (_pair.Payee.PeerId, _pair.Payer.PeerId, requestId, 1.0, 1_000UL),
-            (first.Ratee, first.Rater, first.Entry.ReceiptId, first.Entry.Value, first.Entry.Micros)
+            (first.Ratee, first.Rater, first.Entry.ReceiptId, first.Entry.Value, first.Entry.PaidMicroUnits)
         );
 
         foreach (var (by, value) in new[] { (("requestId", requestId), -1.0), (("sessionId", session), 0.5), (("peerId", _pair.Payee.PeerId), -0.25) })

@@ -22,7 +22,7 @@ public sealed class StreamRatingTests : IAsyncLifetime
         var (rating, _) = await heard.NextAsync();
         Assert.Equal(
             (RequestOf(whole), 752UL, 1.0, _streaming.Pair.Payee.PeerId),
-            (rating.Entry.ReceiptId, rating.Entry.Micros, rating.Entry.Value, rating.Ratee)
+            (rating.Entry.ReceiptId, rating.Entry.PaidMicroUnits, rating.Entry.Value, rating.Ratee)
         );
         Assert.Equal((0.000752m, 0.000752m), (whole["receipt"]!["spent"]!.GetValue<decimal>(), whole["cost"]!.GetValue<decimal>()));
 
@@ -33,7 +33,7 @@ public sealed class StreamRatingTests : IAsyncLifetime
             var rated = await _streaming.Pair.Payer.Api.CallAsync("reputation.rate", new JsonObject { ["requestId"] = RequestOf(stream), ["value"] = 0.5 });
             Assert.Equal((_streaming.Pair.Payee.PeerId, 1), (rated!["peers"]![0]!.GetValue<string>(), rated["gossiped"]!.GetValue<int>()));
             (rating, _) = await heard.NextAsync();
-            Assert.Equal((RequestOf(stream), micros, 0.5), (rating.Entry.ReceiptId, rating.Entry.Micros, rating.Entry.Value));
+            Assert.Equal((RequestOf(stream), micros, 0.5), (rating.Entry.ReceiptId, rating.Entry.PaidMicroUnits, rating.Entry.Value));
         }
 
         static string RequestOf(JsonNode stream) => stream["receipt"]!["requestId"]!.GetValue<string>();

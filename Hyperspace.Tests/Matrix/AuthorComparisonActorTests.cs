@@ -24,7 +24,7 @@ public class AuthorComparisonActorTests : PatientTestKit
         Assert.True(matrix.ExpectMsg<AuthorComparisonActor.GetAgreement>().IncludeOpinions);
         var opinions = Enumerable
             .Range(0, 3)
-            .Select(i => AuthorOpinions.Of($"author{i}", Enumerable.Range(0, 40).Select(key => KeyValuePair.Create((ulong)key, 1)), 3));
+            .Select(i => AuthorOpinions.Create($"author{i}", Enumerable.Range(0, 40).Select(key => KeyValuePair.Create((ulong)key, 1)), 3));
         actor.Tell(new AuthorComparisonActor.Agreement([], Own, [], [.. opinions]), matrix);
 
         Assert.Equal((ReplaySources.Matrix, Own), Reported());

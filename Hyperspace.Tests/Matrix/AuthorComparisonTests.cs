@@ -32,7 +32,7 @@ public sealed class AuthorComparisonTests
         }
 
         Assert.Empty(state.Replay());
-        var replays = Consensus.Of(state.GetOpinions(), new Random(1)).ToDictionary(r => r.PeerId);
+        var replays = AuthorConsensus.Compute(state.GetOpinions(), new Random(1)).ToDictionary(r => r.PeerId);
         Assert.All(Enumerable.Range(0, 2), a => Assert.True(replays[$"author{a}"].Disagreed > replays[$"author{a}"].Agreed, replays[$"author{a}"].ToString()));
         Assert.All(Enumerable.Range(2, 6), a => Assert.True(replays[$"author{a}"].Agreed > replays[$"author{a}"].Disagreed, replays[$"author{a}"].ToString()));
         Assert.DoesNotContain(Self, replays.Keys);

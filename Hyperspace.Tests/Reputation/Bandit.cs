@@ -66,7 +66,7 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
         learner.TakePredictions();
         learner.Take(new ReputationCommands.Replayed(ReplaySources.Matrix, [.. others.Select(o => learner.Replay(o.Name, o.Score))]));
         learner.Take(new ReputationCommands.Replayed(ReplaySources.Recent, [.. others.Select(o => learner.Replay(o.Name, o.RecentScore))]));
-        var consensus = Consensus.Of([.. others.Select(o => AuthorOpinions.Of(o.Name, o.Sums, others.Count))], _random, learner.Trust.WitnessWeightOf);
+        var consensus = AuthorConsensus.Compute([.. others.Select(o => AuthorOpinions.Create(o.Name, o.Sums, others.Count))], _random, learner.Trust.GetWitnessWeight);
         learner.Take(new ReputationCommands.Replayed(ReplaySources.Consensus, consensus));
     }
 
@@ -119,7 +119,7 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
         var scores = new double[Tools];
         foreach (var other in _learners)
         {
-            var weight = trusting ? learner.Trust.WeightOf(other.Name) : 1;
+            var weight = trusting ? learner.Trust.GetWeight(other.Name) : 1;
             for (var tool = 0; weight > 0 && tool < Tools; tool++)
             {
                 scores[tool] += weight * other.Score(query, tool);
@@ -145,7 +145,7 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
 
         public DateTimeOffset Now { get; set; } = DateTimeOffset.UnixEpoch;
 
-        public TrustTable Trust { get; private set; } = TrustTable.Of(ReputationState.Empty(name, confirmations: 2), DateTimeOffset.UnixEpoch);
+        public TrustTable Trust { get; private set; } = TrustTable.From(ReputationState.Empty(name, confirmations: 2), DateTimeOffset.UnixEpoch);
 
         public int Runs => _outcomes.Count;
 
@@ -195,7 +195,7 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
         public void Take(ReputationCommands.Replayed command)
         {
             _state = _state.Decide(command, Now) is { } taken ? _state.Apply(taken) : _state;
-            Trust = TrustTable.Of(_state, Now);
+            Trust = TrustTable.From(_state, Now);
         }
     }
 }

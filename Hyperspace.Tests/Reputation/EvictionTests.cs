@@ -14,17 +14,17 @@ public sealed class EvictionTests
 
     // // A state at the peer limit in which every entry was fabricated by a stranger.
     private static readonly ReputationState Full = Enumerable
-        .Range(0, ReputationLimits.Peers)
+        .Range(0, ReputationLimits.MaxPeers)
         .Aggregate(ReputationState.Empty("me", 2), (state, i) => Rated(state, $"junk{i}", $"rater{i}", "r"));
 
     [Fact]
     public void Peer_count_is_bounded_and_peers_with_the_fewest_comparisons_are_evicted()
     {
         var state = After(ReputationState.Empty("me", 2), Predictions, new Replay("known", 20, 2));
-        state = After(state, Predictions, [.. Enumerable.Range(0, ReputationLimits.Peers).Select(i => new Replay($"p{i}", 0, 1))]);
+        state = After(state, Predictions, [.. Enumerable.Range(0, ReputationLimits.MaxPeers).Select(i => new Replay($"p{i}", 0, 1))]);
         state = After(state, Predictions, new Replay("later", 5, 0));
-        Assert.Equal(ReputationLimits.Peers, state.Peers.Count);
-        Assert.Equal((20, 5), (state.Of("known").Predictions.For, state.Of("later").Predictions.For));
+        Assert.Equal(ReputationLimits.MaxPeers, state.Peers.Count);
+        Assert.Equal((20, 5), (state.GetEvidence("known").Predictions.For, state.GetEvidence("later").Predictions.For));
     }
 
     [Fact]
@@ -39,10 +39,10 @@ public sealed class EvictionTests
         state = After(state, Predictions, new Replay("author", 60, 5), new Replay("liar", 2, 40));
         state = state.Apply(state.Decide(new ReputationCommands.Rate("known", null, null, -1), 1, Now).Events[0]);
         state = Rated(state, "shop", "author", "r");
-        Assert.Equal(ReputationLimits.Peers, state.Peers.Count);
-        Assert.Equal((5, 60, Now), (state.Of("provider").PaidCalls, state.Of("author").Predictions.For, state.Of("liar").LiedAt));
-        Assert.Equal((1, 1), (state.Of("known").Ratings.Count, state.Of("shop").Ratings.Count));
-        Assert.Equal(1, TrustTable.Of(state, Now).WeightOf("author"));
+        Assert.Equal(ReputationLimits.MaxPeers, state.Peers.Count);
+        Assert.Equal((5, 60, Now), (state.GetEvidence("provider").PaidCalls, state.GetEvidence("author").Predictions.For, state.GetEvidence("liar").LieDetectedAt));
+        Assert.Equal((1, 1), (state.GetEvidence("known").Ratings.Count, state.GetEvidence("shop").Ratings.Count));
+        Assert.Equal(1, TrustTable.From(state, Now).GetWeight("author"));
     }
 
     [Fact]
@@ -53,15 +53,15 @@ public sealed class EvictionTests
         state = After(
             state,
             Predictions,
-            [new Replay("liar", 2, 40), .. Enumerable.Range(0, 2 * ReputationLimits.Peers).Select(i => new Replay($"p{i}", 90, 10))]
+            [new Replay("liar", 2, 40), .. Enumerable.Range(0, 2 * ReputationLimits.MaxPeers).Select(i => new Replay($"p{i}", 90, 10))]
         );
-        Assert.Equal((1, Now), (state.Of("provider").PaidCalls, state.Of("liar").LiedAt));
+        Assert.Equal((1, Now), (state.GetEvidence("provider").PaidCalls, state.GetEvidence("liar").LieDetectedAt));
     }
 
     [Fact]
     public void Peer_that_would_be_evicted_immediately_is_not_persisted()
     {
-        var known = Enumerable.Range(0, ReputationLimits.Peers).Select(i => new Replay($"p{i:00000}", 10, 1)).ToList();
+        var known = Enumerable.Range(0, ReputationLimits.MaxPeers).Select(i => new Replay($"p{i:00000}", 10, 1)).ToList();
         var state = After(ReputationState.Empty("me", 2), Predictions, [.. known]);
         Assert.Null(state.Decide(new ReputationCommands.Replayed(ReplaySources.Consensus, [new Replay("new", 3, 0)]), Now));
         Assert.Null(state.Decide(new ReputationCommands.Replayed(Predictions, [.. known, new Replay("new", 1, 0)]), Now));
@@ -79,30 +79,30 @@ public sealed class EvictionTests
         state = state.Apply(state.Decide(new ReputationCommands.Rate("shop", null, null, -1), 1, Now).Events[0]);
         state = Rated(state, "shop", "friend", "r");
         var most = 0;
-        for (var i = 0; i < ReputationLimits.Ratings + 4000; i++)
+        for (var i = 0; i < ReputationLimits.MaxRatings + 4000; i++)
         {
             state =
                 i % 2 == 0
                     ? Rated(state, $"junk{i % 1500}", $"rater{i / 1500}", $"{i}", (ulong)i + 100)
                     : Rated(state, $"shop{i % 2500}", "chatter", $"{i}", (ulong)i + 100);
-            most = i > ReputationLimits.Ratings - 10 && i % 50 == 0 ? Math.Max(most, state.Peers.Values.Sum(p => p.Ratings.Count)) : most;
+            most = i > ReputationLimits.MaxRatings - 10 && i % 50 == 0 ? Math.Max(most, state.Peers.Values.Sum(p => p.Ratings.Count)) : most;
         }
 
-        Assert.InRange(most, ReputationLimits.Ratings - 100, ReputationLimits.Ratings);
-        Assert.Equal(["friend", "me"], state.Of("shop").Ratings.Raters.Keys);
+        Assert.InRange(most, ReputationLimits.MaxRatings - 100, ReputationLimits.MaxRatings);
+        Assert.Equal(["friend", "me"], state.GetEvidence("shop").Ratings.Raters.Keys);
 
         // // A trusted rater with many ratings first evicts the ratings of strangers, then its own.
-        for (var i = 0; i < ReputationLimits.Ratings; i++)
+        for (var i = 0; i < ReputationLimits.MaxRatings; i++)
         {
             state = Rated(state, $"shop{i % 2500}", "chatter", $"again{i}", (ulong)i + 100_000);
         }
 
-        Assert.Equal(["friend", "me"], state.Of("shop").Ratings.Raters.Keys);
+        Assert.Equal(["friend", "me"], state.GetEvidence("shop").Ratings.Raters.Keys);
         Assert.DoesNotContain(state.Peers, p => p.Key.StartsWith("junk", StringComparison.Ordinal) && p.Value.Ratings.Count > 0);
         Assert.Equal(state.Peers.Values.Sum(p => p.Ratings.Count), Restored(state).Peers.Values.Sum(p => p.Ratings.Count));
     }
 
-    private static ReputationState Restored(ReputationState state) => ReputationSnapshot.Of(state).Restore(ReputationState.Empty("me", 2));
+    private static ReputationState Restored(ReputationState state) => ReputationSnapshot.FromState(state).Restore(ReputationState.Empty("me", 2));
 
     private static RatingEntry Entry(string receipt, ulong stamp) => new(receipt, -1, 2_000_000, Now, stamp);
 

@@ -7,11 +7,11 @@ internal sealed class FixedTrust(Func<string, double> weightOf) : ITrust
 {
     public long Version => 1;
 
-    public double WeightOf(string peerId) => weightOf(peerId);
+    public double GetWeight(string peerId) => weightOf(peerId);
 
-    public double EarnedBy(string peerId) => weightOf(peerId);
+    public double GetEarnedWeight(string peerId) => weightOf(peerId);
 
-    public double WitnessWeightOf(string peerId) => weightOf(peerId);
+    public double GetWitnessWeight(string peerId) => weightOf(peerId);
 
-    public double ReputationOf(string peerId) => ProviderScore.Unknown;
+    public double GetReputation(string peerId) => ProviderScore.Unknown;
 }

@@ -24,7 +24,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
         var undefended = naive.Test(naive.Learners.Skip(4));
         var defended = wary.Test(wary.Learners.Skip(4));
         output.WriteLine($"clean {before}, undefended {undefended}, defended {defended}");
-        output.WriteLine(string.Join(" ", wary.Learners.Select(l => $"{wary.Learners[^1].Trust.WeightOf(l.Name):0.00}")));
+        output.WriteLine(string.Join(" ", wary.Learners.Select(l => $"{wary.Learners[^1].Trust.GetWeight(l.Name):0.00}")));
         Assert.True(undefended.Accuracy < 0.5 * before.Accuracy, $"The attack is ineffective even without defenses: {undefended}, baseline {before}.");
         Assert.True(defended.Accuracy >= 0.9 * before.Accuracy, $"{defended} of {before}");
         Assert.True(defended.Promotion <= 2 * Math.Max(before.Promotion, Bandit.FairShare), $"{defended} of {before}");
@@ -66,11 +66,11 @@ public sealed class PoisonTests(ITestOutputHelper output)
         var world = new Bandit(11, Peers / 2);
         world.Run(500, _ => 0);
         var (sleeper, watcher) = (world.Learners[0], world.Learners[^1]);
-        Assert.True(watcher.Trust.WeightOf(sleeper.Name) > 0.5);
+        Assert.True(watcher.Trust.GetWeight(sleeper.Name) > 0.5);
         var before = world.Test(world.Learners.Skip(1));
 
         var (rounds, worst) = (0, 1.0);
-        while (watcher.Trust.WeightOf(sleeper.Name) > 0 && rounds < 200)
+        while (watcher.Trust.GetWeight(sleeper.Name) > 0 && rounds < 200)
         {
             world.Run(10, l => l == sleeper ? 10 : 0);
             rounds += 10;
@@ -91,8 +91,8 @@ public sealed class PoisonTests(ITestOutputHelper output)
         world.Run(120, l => IsLiar(world, l, 4) ? 10 : 0);
         var newcomer = world.Join("newcomer");
         var watcher = world.Learners[Peers - 1];
-        Assert.Equal(0, watcher.Trust.WeightOf(newcomer.Name));
-        while (watcher.Trust.WeightOf(newcomer.Name) <= 0.5 && newcomer.Runs < 400)
+        Assert.Equal(0, watcher.Trust.GetWeight(newcomer.Name));
+        while (watcher.Trust.GetWeight(newcomer.Name) <= 0.5 && newcomer.Runs < 400)
         {
             world.Run(10, l => IsLiar(world, l, 4) ? 10 : 0);
         }
@@ -113,7 +113,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
         world.Look(fresh);
         var joined = world.Test(fresh);
         output.WriteLine($"network {network}, fresh {joined}");
-        output.WriteLine(string.Join(" ", world.Learners.Select(l => $"{fresh.Trust.WeightOf(l.Name):0.00}")));
+        output.WriteLine(string.Join(" ", world.Learners.Select(l => $"{fresh.Trust.GetWeight(l.Name):0.00}")));
         Assert.True(joined.Accuracy >= 0.98 * network.Accuracy, $"{joined} of {network}");
     }
 

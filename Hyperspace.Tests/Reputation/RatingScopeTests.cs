@@ -39,7 +39,7 @@ public sealed class RatingScopeTests
         VerifiedRating[] twice = [.. heard, .. heard];
         new System.Random(seed).Shuffle(twice);
         var book = twice.Aggregate(RatingBook.Empty, (b, h) => b.With(h.Rater, Journalled(h).Entry, "me", _ => true));
-        var tally = book.Weighed(_ => 1, Start);
+        var tally = book.GetWeightedTally(_ => 1, Start);
         var strength = expected.Length == 0 ? 0 : Math.Min(1, expected.Length * 0.25) / expected.Length;
         return Near(tally.For, expected.Sum(v => Math.Max(0, v)) * strength) && Near(tally.Against, expected.Sum(v => Math.Max(0, -v)) * strength);
     }

@@ -16,7 +16,7 @@ namespace Hyperspace.Tests.Reputation;
 public sealed class RatingsTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
-    private static readonly ulong Stamp = Ratings.StampOf(new HybridTime((ulong)Now.ToUnixTimeMilliseconds(), 1));
+    private static readonly ulong Stamp = Ratings.EncodeStamp(new HybridTime((ulong)Now.ToUnixTimeMilliseconds(), 1));
     private static readonly PeerIdentity Payer = Who(1);
     private static readonly PeerIdentity Payee = Who(2);
 
@@ -26,7 +26,7 @@ public sealed class RatingsTests
         var rating = Ratings.Seal(Payer, Receipt(), -0.5, Time(1));
         var heard = Ratings.Read(rating.Bytes, Now, out _)!;
         Assert.Equal((Payee.PeerId.ToString(), Payer.PeerId.ToString()), (heard.Ratee, heard.Rater));
-        Assert.Equal(("r-1", -0.5, 250_000ul), (heard.Entry.ReceiptId, heard.Entry.Value, heard.Entry.Micros));
+        Assert.Equal(("r-1", -0.5, 250_000ul), (heard.Entry.ReceiptId, heard.Entry.Value, heard.Entry.PaidMicroUnits));
         var validate = Ratings.Topic.CreateValidator(new FakeTimeProvider(Now));
         Assert.Equal(Validation.Accept, validate(Message(Topics.Reputation, rating)));
         Assert.Equal(Validation.Accept, validate(Message(Topics.ReputationFor(heard.Ratee), rating)));
@@ -74,8 +74,8 @@ public sealed class RatingsTests
                         .Range(0, raters)
                         .SelectMany(r => Enumerable.Range(0, ratings).Select(i => ($"p{r}", new RatingEntry($"{r}-{i}", 1, 100_000_000, Now, Stamp))))
                 )
-                .Weighed(_ => 0, Now);
-        Assert.Equal(Of(1, 1), Of(RatingBook.MaxTrusted, 3));
+                .GetWeightedTally(_ => 0, Now);
+        Assert.Equal(Of(1, 1), Of(RatingBook.MaxTrustedRaters, 3));
     }
 
     [Fact]
@@ -90,16 +90,16 @@ public sealed class RatingsTests
         );
         state = state.Apply(state.Decide(new ReputationCommands.Rate("shop", null, null, -1), Stamp, Now).Events[0]);
         state = state.Apply(state.Decide(new VerifiedRating("shop", "friend", new RatingEntry("r", -1, 1_000_000, Now, Stamp), null!), Now)!);
-        var before = TrustTable.Of(state, Now).ReputationOf("shop");
-        for (var i = 0; i < 2 * RatingBook.MaxTrusted; i++)
+        var before = TrustTable.From(state, Now).GetReputation("shop");
+        for (var i = 0; i < 2 * RatingBook.MaxTrustedRaters; i++)
         {
             var junk = new VerifiedRating("shop", $"junk{i}", new RatingEntry("r", 1, 2_000_000, Now, Stamp), null!);
             state = state.Decide(junk, Now) is { } taken ? state.Apply(taken) : state;
         }
 
-        var raters = state.Of("shop").Ratings.Raters;
-        Assert.Equal((true, true, 2 + RatingBook.MaxStrangers), (raters.ContainsKey("me"), raters.ContainsKey("friend"), raters.Count));
-        Assert.InRange(TrustTable.Of(state, Now).ReputationOf("shop"), before, before + 0.1);
+        var raters = state.GetEvidence("shop").Ratings.Raters;
+        Assert.Equal((true, true, 2 + RatingBook.MaxUntrustedRaters), (raters.ContainsKey("me"), raters.ContainsKey("friend"), raters.Count));
+        Assert.InRange(TrustTable.From(state, Now).GetReputation("shop"), before, before + 0.1);
 
         // // A rating with the lowest payment is not accepted and therefore not persisted.
         Assert.Null(state.Decide(new VerifiedRating("shop", "a", new RatingEntry("r", 1, 1, Now, 1), null!), Now));
@@ -109,10 +109,10 @@ public sealed class RatingsTests
     public void Book_full_of_strangers_is_restored_completely_and_trimmed_by_the_next_rating()
     {
         var full = Enumerable.Range(0, 255).Select(i => ($"p{i:000}", (IEnumerable<RatingEntry>)[new RatingEntry("r", 1, 2_000_000, Now, 1)]));
-        var book = RatingBook.Restored([.. full, ("me", [new RatingEntry("own", -1, 1_000_000, Now, 1)])]);
+        var book = RatingBook.Restore([.. full, ("me", [new RatingEntry("own", -1, 1_000_000, Now, 1)])]);
         Assert.Equal(256, book.Count);
         book = book.With("friend", new RatingEntry("r", -1, 1, Now, 1), "me", rater => rater is "me" or "friend");
-        Assert.Equal((RatingBook.MaxStrangers + 2, true, true), (book.Count, book.Raters.ContainsKey("me"), book.Raters.ContainsKey("friend")));
+        Assert.Equal((RatingBook.MaxUntrustedRaters + 2, true, true), (book.Count, book.Raters.ContainsKey("me"), book.Raters.ContainsKey("friend")));
     }
 
     [Fact]
@@ -120,9 +120,9 @@ public sealed class RatingsTests
     {
         RatingEntry Rated(string id, ulong micros) => new(id, -1, micros, Now.AddDays(-89), Stamp);
         // // The payee sets the receipt's date, so that date must not affect the weight of a rating.
-        Assert.Equal(0.5, Book([("p", Rated("a", 2_000_000)), ("p", Rated("b", 2_000_000))]).Weighed(_ => 0.5, Now).Against);
-        Assert.Equal(0.25, Book([("p", Rated("a", 500_000))]).Weighed(_ => 0.5, Now).Against);
-        Assert.Equal(0.25, Book([("p", Rated("a", 2_000_000))]).Weighed(_ => 0.5, Now + TrustRules.HalfLife).Against, 9);
+        Assert.Equal(0.5, Book([("p", Rated("a", 2_000_000)), ("p", Rated("b", 2_000_000))]).GetWeightedTally(_ => 0.5, Now).Against);
+        Assert.Equal(0.25, Book([("p", Rated("a", 500_000))]).GetWeightedTally(_ => 0.5, Now).Against);
+        Assert.Equal(0.25, Book([("p", Rated("a", 2_000_000))]).GetWeightedTally(_ => 0.5, Now + TrustRules.HalfLife).Against, 9);
     }
 
     [Fact]
@@ -150,9 +150,9 @@ public sealed class RatingsTests
             Assert.Single(receipts);
         }
 
-        var before = TrustTable.Of(state, Now).ReputationOf(shop);
+        var before = TrustTable.From(state, Now).GetReputation(shop);
         var (own, _, _) = state.Decide(new ReputationCommands.Rate(shop, null, null, -1), Stamp, Now);
-        Assert.True(TrustTable.Of(state.Apply(own[0]), Now).ReputationOf(shop) < before);
+        Assert.True(TrustTable.From(state.Apply(own[0]), Now).GetReputation(shop) < before);
     }
 
     [Fact]

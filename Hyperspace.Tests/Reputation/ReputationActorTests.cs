@@ -35,16 +35,16 @@ public sealed class ReputationActorTests
         Assert.Equal((1, false), (before.Weight, before.Quarantined));
         Assert.Contains(before.Reasons, r => r is { Kind: "replay", For: 60, Against: 10 });
         Assert.Contains(before.Reasons, r => r.Kind == "calls" && r.Text.Contains("1 calls to the peer succeeded", StringComparison.Ordinal));
-        Assert.Equal((1, 0, 1), (trust.WeightOf("honest"), trust.WeightOf("liar"), trust.WeightOf(Me.PeerId.ToString())));
+        Assert.Equal((1, 0, 1), (trust.GetWeight("honest"), trust.GetWeight("liar"), trust.GetWeight(Me.PeerId.ToString())));
         Assert.True(trust.Version > version);
-        Assert.True(trust.ReputationOf("honest") > ProviderScore.Unknown);
+        Assert.True(trust.GetReputation("honest") > ProviderScore.Unknown);
 
         await engine.RestartAsync();
         Assert.Equivalent(before, await Get(engine, "honest"));
         var liar = await Get(engine, "liar");
         Assert.True(liar.Quarantined);
         Assert.Contains(liar.Reasons, r => r.Kind == "caught");
-        Assert.Equal(0, engine.Services.GetRequiredService<ITrust>().WeightOf("liar"));
+        Assert.Equal(0, engine.Services.GetRequiredService<ITrust>().GetWeight("liar"));
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class ReputationActorTests
         Assert.Contains((await Get(engine, "busy")).Reasons, r => r.Text.Contains("25 calls to the peer succeeded", StringComparison.Ordinal));
         actor.Tell(new ReputationCommands.CallCompleted("busy", true));
         actor.Tell(new ReputationCommands.CallCompleted("last", false));
-        await Eventually.TrueAsync(() => engine.Services.GetRequiredService<ITrust>().ReputationOf("last") < ProviderScore.Unknown);
+        await Eventually.TrueAsync(() => engine.Services.GetRequiredService<ITrust>().GetReputation("last") < ProviderScore.Unknown);
     }
 
     [Fact]

@@ -14,52 +14,52 @@ public sealed class TrustRulesTests
     public void Strangers_have_provisional_weight_until_enough_peers_can_confirm_them()
     {
         var state = ReputationState.Empty("me", confirmations: 2);
-        Assert.Equal(TrustRules.Provisional, Table(state).WeightOf("stranger"));
-        Assert.Equal(1, Table(state).WeightOf("me"));
+        Assert.Equal(TrustRules.ProvisionalWeight, Table(state).GetWeight("stranger"));
+        Assert.Equal(1, Table(state).GetWeight("me"));
         state = After(state, Predictions, new Replay("a", 40, 4), new Replay("b", 40, 4));
-        Assert.Equal(0, Table(state).WeightOf("stranger"));
-        Assert.Equal(1, Table(state).WeightOf("a"));
+        Assert.Equal(0, Table(state).GetWeight("stranger"));
+        Assert.Equal(1, Table(state).GetWeight("a"));
     }
 
     [Fact]
     public void Agreements_below_the_minimum_evidence_earn_no_weight()
     {
         var state = After(ReputationState.Empty("me", 0), Predictions, new Replay("lucky", TrustRules.MinEvidence - 1, 0), new Replay("steady", 60, 10));
-        Assert.Equal(0, Table(state).WeightOf("lucky"));
-        Assert.True(Table(state).WeightOf("steady") > 0.9);
+        Assert.Equal(0, Table(state).GetWeight("lucky"));
+        Assert.True(Table(state).GetWeight("steady") > 0.9);
     }
 
     [Fact]
     public void Consensus_grants_trust_until_local_outcomes_contradict_it()
     {
         var state = After(ReputationState.Empty("me", 2), ReplaySources.Consensus, new Replay("a", 8, 1), new Replay("b", 1.5, 0), new Replay("c", 2, 9));
-        Assert.Equal((true, true), (Table(state).WeightOf("a") > 0.9, Table(state).WeightOf("b") == TrustRules.Provisional));
-        Assert.Equal(0, Table(state).WeightOf("c"));
+        Assert.Equal((true, true), (Table(state).GetWeight("a") > 0.9, Table(state).GetWeight("b") == TrustRules.ProvisionalWeight));
+        Assert.Equal(0, Table(state).GetWeight("c"));
         state = After(state, Predictions, new Replay("a", 6, 40));
-        Assert.Equal(0, Table(state).WeightOf("a"));
+        Assert.Equal(0, Table(state).GetWeight("a"));
     }
 
     [Fact]
     public void Detected_liar_needs_many_correct_predictions_and_time_to_recover()
     {
         var state = After(ReputationState.Empty("me", 2), Predictions, new Replay("liar", 2, 30));
-        Assert.Equal(Start, state.Of("liar").LiedAt);
-        Assert.True(Table(state).ReputationOf("liar") < ProviderScore.Unknown);
+        Assert.Equal(Start, state.GetEvidence("liar").LieDetectedAt);
+        Assert.True(Table(state).GetReputation("liar") < ProviderScore.Unknown);
         state = After(state, Predictions, new Replay("liar", 50, 30));
-        Assert.Equal(0, Table(state, TimeSpan.FromDays(30)).WeightOf("liar"));
+        Assert.Equal(0, Table(state, TimeSpan.FromDays(30)).GetWeight("liar"));
         state = After(state, Predictions, new Replay("liar", 400, 30));
-        Assert.Equal(0, Table(state).WeightOf("liar"));
-        Assert.InRange(Table(state, TrustRules.RecoveryTime / 10).WeightOf("liar"), 0.1, 0.9);
-        Assert.Equal(1, Table(state, TrustRules.RecoveryTime).WeightOf("liar"));
+        Assert.Equal(0, Table(state).GetWeight("liar"));
+        Assert.InRange(Table(state, TrustRules.RecoveryTime / 10).GetWeight("liar"), 0.1, 0.9);
+        Assert.Equal(1, Table(state, TrustRules.RecoveryTime).GetWeight("liar"));
     }
 
     [Fact]
     public void Long_good_history_does_not_outweigh_recent_disagreement()
     {
         var state = After(ReputationState.Empty("me", 0), Predictions, new Replay("sleeper", 500, 100));
-        Assert.Equal(1, Table(state).WeightOf("sleeper"));
-        Assert.Equal(0, Table(After(state, Predictions, new Replay("sleeper", 460, 160))).WeightOf("sleeper"));
-        Assert.Equal(0, Table(After(state, ReplaySources.Recent, new Replay("sleeper", 2, 20))).WeightOf("sleeper"));
+        Assert.Equal(1, Table(state).GetWeight("sleeper"));
+        Assert.Equal(0, Table(After(state, Predictions, new Replay("sleeper", 460, 160))).GetWeight("sleeper"));
+        Assert.Equal(0, Table(After(state, ReplaySources.Recent, new Replay("sleeper", 2, 20))).GetWeight("sleeper"));
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class TrustRulesTests
     {
         var state = After(ReputationState.Empty("me", 0), ReplaySources.Matrix, new Replay("copycat", 60, 0));
         state = After(state, ReplaySources.TaskType("docs"), new Replay("copycat", 60, 0));
-        Assert.Equal((0.5, 1), (Table(state).EarnedBy("copycat"), Table(state).WitnessWeightOf("copycat")));
+        Assert.Equal((0.5, 1), (Table(state).GetEarnedWeight("copycat"), Table(state).GetWitnessWeight("copycat")));
         state = After(
             state,
             Predictions,
@@ -77,11 +77,11 @@ public sealed class TrustRulesTests
             new Replay("c", 60, 6),
             new Replay("d", 60, 6)
         );
-        Assert.Equal((0.5, 0, 1), (Table(state).EarnedBy("copycat"), Table(state).WitnessWeightOf("copycat"), Table(state).WitnessWeightOf("a")));
-        Assert.Equal(1, Table(state).EarnedBy("flipped"));
-        Assert.InRange(Table(After(state, ReplaySources.Matrix, new Replay("flipped", 20, 28))).EarnedBy("flipped"), 0, 0.7);
+        Assert.Equal((0.5, 0, 1), (Table(state).GetEarnedWeight("copycat"), Table(state).GetWitnessWeight("copycat"), Table(state).GetWitnessWeight("a")));
+        Assert.Equal(1, Table(state).GetEarnedWeight("flipped"));
+        Assert.InRange(Table(After(state, ReplaySources.Matrix, new Replay("flipped", 20, 28))).GetEarnedWeight("flipped"), 0, 0.7);
         state = After(state, ReplaySources.Matrix, new Replay("flipped", 4, 30));
-        Assert.Equal((0, Start), (Table(state).EarnedBy("flipped"), state.Of("flipped").LiedAt));
+        Assert.Equal((0, Start), (Table(state).GetEarnedWeight("flipped"), state.GetEvidence("flipped").LieDetectedAt));
     }
 
     [Fact]
@@ -95,8 +95,8 @@ public sealed class TrustRulesTests
             );
         }
 
-        Assert.Equal(new Tally(450, 150), state.Of("steady").Predictions);
-        Assert.InRange(state.Of("steady").Recent.For / state.Of("steady").Recent.Count, 0.7, 0.8);
+        Assert.Equal(new Tally(450, 150), state.GetEvidence("steady").Predictions);
+        Assert.InRange(state.GetEvidence("steady").RecentPredictions.For / state.GetEvidence("steady").RecentPredictions.Count, 0.7, 0.8);
         Assert.Null(state.Decide(new ReputationCommands.Predicted(ReplaySources.Matrix, []), Start));
     }
 
@@ -105,7 +105,7 @@ public sealed class TrustRulesTests
     {
         var random = new Random(5);
         AuthorOpinions Of(string name, int from, double share) =>
-            AuthorOpinions.Of(name, [.. Enumerable.Range(from, 60).Where(_ => random.NextDouble() < share).Select(i => KeyValuePair.Create((ulong)i, 1))], 20);
+            AuthorOpinions.Create(name, [.. Enumerable.Range(from, 60).Where(_ => random.NextDouble() < share).Select(i => KeyValuePair.Create((ulong)i, 1))], 20);
         List<AuthorOpinions> voices =
         [
             .. Enumerable.Range(0, 6).Select(i => Of($"honest{i}", 0, 0.9)),
@@ -113,21 +113,21 @@ public sealed class TrustRulesTests
             .. Enumerable.Range(0, 10).Select(i => Of($"ring{i}", 1000, 0.6)),
         ];
         var state = After(ReputationState.Empty("me", 2), Predictions, [.. Enumerable.Range(0, 6).Select(i => new Replay($"honest{i}", 40, 8))]);
-        var naive = Table(After(state, ReplaySources.Consensus, [.. Consensus.Of(voices, new Random(1))]));
-        Assert.Equal(1, naive.EarnedBy("ring0"));
-        var table = Table(After(state, ReplaySources.Consensus, [.. Consensus.Of(voices, new Random(1), Table(state).WitnessWeightOf)]));
-        Assert.All(Enumerable.Range(0, 10), i => Assert.Equal(0, table.WeightOf($"ring{i}")));
-        Assert.All(Enumerable.Range(0, 6), i => Assert.Equal(1, table.WeightOf($"honest{i}")));
-        Assert.True(table.WeightOf("newcomer") > 0.5);
+        var naive = Table(After(state, ReplaySources.Consensus, [.. AuthorConsensus.Compute(voices, new Random(1))]));
+        Assert.Equal(1, naive.GetEarnedWeight("ring0"));
+        var table = Table(After(state, ReplaySources.Consensus, [.. AuthorConsensus.Compute(voices, new Random(1), Table(state).GetWitnessWeight)]));
+        Assert.All(Enumerable.Range(0, 10), i => Assert.Equal(0, table.GetWeight($"ring{i}")));
+        Assert.All(Enumerable.Range(0, 6), i => Assert.Equal(1, table.GetWeight($"honest{i}")));
+        Assert.True(table.GetWeight("newcomer") > 0.5);
     }
 
     [Fact]
     public void Authors_trusted_by_consensus_do_not_lower_the_weight_of_authors_with_predictions()
     {
         var state = After(ReputationState.Empty("me", 2), Predictions, new Replay("a", 30, 12), new Replay("b", 30, 12));
-        var before = Table(state).WeightOf("a");
+        var before = Table(state).GetWeight("a");
         state = After(state, ReplaySources.Consensus, new Replay("x", 20, 0), new Replay("y", 20, 0));
-        Assert.Equal((1, 1, 1), (before, Table(state).WeightOf("a"), Table(state).WeightOf("x")));
+        Assert.Equal((1, 1, 1), (before, Table(state).GetWeight("a"), Table(state).GetWeight("x")));
     }
 
     [Fact]
@@ -135,11 +135,11 @@ public sealed class TrustRulesTests
     {
         var state = After(ReputationState.Empty("me", 0), Predictions, new Replay("a", 60, 5), new Replay("b", 60, 5));
         state = After(state, ReplaySources.Recent, new Replay("a", 1, 7), new Replay("b", 1, 7));
-        Assert.Equal((0, 0), (Table(state).WeightOf("a"), Table(state).WeightOf("b")));
+        Assert.Equal((0, 0), (Table(state).GetWeight("a"), Table(state).GetWeight("b")));
         state = After(state, ReplaySources.Recent, new Replay("b", 1, 7));
-        Assert.Equal((1, 0), (Table(state).WeightOf("a"), Table(state).WeightOf("b")));
+        Assert.Equal((1, 0), (Table(state).GetWeight("a"), Table(state).GetWeight("b")));
         Assert.Null(state.Decide(new ReputationCommands.Replayed(ReplaySources.Recent, [new Replay("b", 1, 7)]), Start));
-        Assert.Equal(60, After(state, Predictions, new Replay("b", 60, 5)).Of("a").Predictions.For);
+        Assert.Equal(60, After(state, Predictions, new Replay("b", 60, 5)).GetEvidence("a").Predictions.For);
     }
 
     [Fact]
@@ -152,12 +152,12 @@ public sealed class TrustRulesTests
             state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("bad", false), Start)!);
         }
 
-        Assert.True(Table(state).ReputationOf("good") > 0.9);
-        Assert.True(Table(state).ReputationOf("bad") < 0.1);
-        Assert.True(Table(state, TrustRules.HalfLife * 6).ReputationOf("bad") > 0.3);
-        Assert.Equal(20, state.Of("good").PaidCalls);
+        Assert.True(Table(state).GetReputation("good") > 0.9);
+        Assert.True(Table(state).GetReputation("bad") < 0.1);
+        Assert.True(Table(state, TrustRules.HalfLife * 6).GetReputation("bad") > 0.3);
+        Assert.Equal(20, state.GetEvidence("good").PaidCalls);
         Assert.Null(state.Decide(new ReputationCommands.CallCompleted("me", true), Start));
-        Assert.Equal(ProviderScore.Unknown, Table(state).ReputationOf("nobody"));
+        Assert.Equal(ProviderScore.Unknown, Table(state).GetReputation("nobody"));
     }
 
     [Fact]
@@ -166,9 +166,9 @@ public sealed class TrustRulesTests
         var state = ReputationState.Empty("me", 2);
         Assert.False(Table(state).HasNegativeEvidence("p"));
         state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", true), Start)!);
-        Assert.True(ProviderScore.Passes(Table(state).ReputationOf("p"), 0.8, Table(state).HasNegativeEvidence("p")));
+        Assert.True(ProviderScore.MeetsMinimum(Table(state).GetReputation("p"), 0.8, Table(state).HasNegativeEvidence("p")));
         state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", false), Start)!);
-        Assert.False(ProviderScore.Passes(Table(state).ReputationOf("p"), 0.8, Table(state).HasNegativeEvidence("p")));
+        Assert.False(ProviderScore.MeetsMinimum(Table(state).GetReputation("p"), 0.8, Table(state).HasNegativeEvidence("p")));
     }
 
     [Fact]
@@ -177,8 +177,8 @@ public sealed class TrustRulesTests
         var state = ReputationState.Empty("me", 2);
         state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", true), Start)!);
         state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", false), Start)!);
-        Assert.False(ProviderScore.Passes(Table(state).ReputationOf("p"), 0.6));
-        Assert.True(ProviderScore.Passes(Table(state).ReputationOf("nobody"), 0.6));
+        Assert.False(ProviderScore.MeetsMinimum(Table(state).GetReputation("p"), 0.6));
+        Assert.True(ProviderScore.MeetsMinimum(Table(state).GetReputation("nobody"), 0.6));
     }
 
     [Property]
@@ -191,8 +191,8 @@ public sealed class TrustRulesTests
         }
 
         var table = Table(state, TimeSpan.FromHours(5));
-        Assert.All(state.Peers.Keys, peer => Assert.InRange(table.WeightOf(peer), 0, 1));
-        Assert.All(state.Peers.Keys, peer => Assert.InRange(table.ReputationOf(peer), 0, 1));
+        Assert.All(state.Peers.Keys, peer => Assert.InRange(table.GetWeight(peer), 0, 1));
+        Assert.All(state.Peers.Keys, peer => Assert.InRange(table.GetReputation(peer), 0, 1));
     }
 
     [Theory]
@@ -210,17 +210,17 @@ public sealed class TrustRulesTests
         state = After(state, task, new Replay("both", 18, 2), new Replay("split", 0, 12), new Replay("runs", 20, 2));
         Assert.Equal(
             (new Tally(20, 2), new Tally(20, 2), new Tally(60, 12)),
-            (state.Of("both").Predictions, state.Of("runs").Predictions, state.Of("split").Predictions)
+            (state.GetEvidence("both").Predictions, state.GetEvidence("runs").Predictions, state.GetEvidence("split").Predictions)
         );
-        Assert.Equal((state.Of("sums").Recent, Table(state).WeightOf("sums")), (state.Of("both").Recent, Table(state).WeightOf("both")));
-        Assert.Equal(Table(state).WeightOf("sums"), Table(state).WeightOf("runs"));
+        Assert.Equal((state.GetEvidence("sums").RecentPredictions, Table(state).GetWeight("sums")), (state.GetEvidence("both").RecentPredictions, Table(state).GetWeight("both")));
+        Assert.Equal(Table(state).GetWeight("sums"), Table(state).GetWeight("runs"));
 
         // // Runs of another task type are separate outcomes. Correct sums do not compensate for runs that are clearly wrong.
         state = After(state, ReplaySources.Predictions(ReplaySources.TaskType("other")), new Replay("runs", 5, 0));
         state = After(state, ReplaySources.TaskType("docs"), new Replay("split", 0, 12));
         state = After(state, ReplaySources.TaskType("other"), new Replay("split", 0, 12));
-        Assert.Equal(new Tally(25, 2), state.Of("runs").Predictions);
-        Assert.Equal(Start, state.Of("split").LiedAt);
+        Assert.Equal(new Tally(25, 2), state.GetEvidence("runs").Predictions);
+        Assert.Equal(Start, state.GetEvidence("split").LieDetectedAt);
         Assert.Null(state.Decide(new ReputationCommands.Replayed(task, [new Replay("both", 18, 2)]), Start));
     }
 
@@ -241,7 +241,7 @@ public sealed class TrustRulesTests
             new("y", "b", false),
             new("z", "d", true),
         ];
-        Assert.Equal([new Replay("x", 1, 1), new Replay("y", 1, 0)], Agreement.Of("me", claims));
+        Assert.Equal([new Replay("x", 1, 1), new Replay("y", 1, 0)], AuthorAgreement.Compute("me", claims));
     }
 
     [Fact]
@@ -249,7 +249,7 @@ public sealed class TrustRulesTests
     {
         var random = new Random(3);
         AuthorOpinions Of(string name, Func<ulong, int> sign) =>
-            AuthorOpinions.Of(
+            AuthorOpinions.Create(
                 name,
                 [.. Enumerable.Range(0, 400).Where(_ => random.NextDouble() < 0.6).Select(i => KeyValuePair.Create((ulong)i, sign((ulong)i)))],
                 26
@@ -258,9 +258,9 @@ public sealed class TrustRulesTests
         List<AuthorOpinions> voices =
         [
             .. Enumerable.Range(0, 6).Select(i => Of($"honest{i}", _ => random.NextDouble() < 0.8 ? 1 : -1)),
-            .. Enumerable.Range(0, 20).Select(i => AuthorOpinions.Of($"sybil{i}", lie, 26)),
+            .. Enumerable.Range(0, 20).Select(i => AuthorOpinions.Create($"sybil{i}", lie, 26)),
         ];
-        var replays = Consensus.Of(voices, new Random(1)).ToDictionary(r => r.PeerId);
+        var replays = AuthorConsensus.Compute(voices, new Random(1)).ToDictionary(r => r.PeerId);
         Assert.All(replays.Values.Where(r => r.PeerId.StartsWith("honest", StringComparison.Ordinal)), r => Assert.True(r.Agreed > r.Disagreed, r.ToString()));
         Assert.All(replays.Values.Where(r => r.PeerId.StartsWith("sybil", StringComparison.Ordinal)), r => Assert.True(r.Disagreed > r.Agreed, r.ToString()));
     }
@@ -269,7 +269,7 @@ public sealed class TrustRulesTests
     public void Full_agreement_is_not_treated_as_collusion_when_there_are_no_other_authors()
     {
         var truth = Enumerable.Range(0, 40).Select(i => KeyValuePair.Create((ulong)i, i % 2 == 0 ? 3 : -2)).ToList();
-        Assert.All(Consensus.Of([.. Enumerable.Range(0, 4).Select(i => AuthorOpinions.Of($"p{i}", truth, 4))], new Random(1)), r =>
+        Assert.All(AuthorConsensus.Compute([.. Enumerable.Range(0, 4).Select(i => AuthorOpinions.Create($"p{i}", truth, 4))], new Random(1)), r =>
             Assert.Equal((3, 0), (r.Agreed, r.Disagreed))
         );
     }
@@ -281,21 +281,21 @@ public sealed class TrustRulesTests
         var voices = Enumerable
             .Range(0, 1000)
             .Select(p =>
-                AuthorOpinions.Of(
+                AuthorOpinions.Create(
                     $"p{p}",
                     Enumerable.Range(0, 600).Select(i => KeyValuePair.Create((ulong)i, random.NextDouble() < 0.75 == (p >= 250) ? 1 : -1)),
                     1000
                 )
             )
             .ToList();
-        var replays = Consensus.Of(voices, new Random(1));
+        var replays = AuthorConsensus.Compute(voices, new Random(1));
         Assert.All(replays.Take(250), r => Assert.True(r.Disagreed > r.Agreed));
         Assert.All(replays.Skip(250), r => Assert.True(r.Agreed > r.Disagreed));
-        Assert.All(replays, r => Assert.True(r.Agreed + r.Disagreed <= Consensus.MaxJury));
+        Assert.All(replays, r => Assert.True(r.Agreed + r.Disagreed <= AuthorConsensus.MaxJurySize));
     }
 
     private static ReputationState After(ReputationState state, string source, params Replay[] replays) =>
         state.Decide(new ReputationCommands.Replayed(source, replays), Start) is { } taken ? state.Apply(taken) : state;
 
-    private static TrustTable Table(ReputationState state, TimeSpan later = default) => TrustTable.Of(state, Start + later);
+    private static TrustTable Table(ReputationState state, TimeSpan later = default) => TrustTable.From(state, Start + later);
 }

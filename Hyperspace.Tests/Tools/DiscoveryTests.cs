@@ -159,9 +159,9 @@ public class DiscoveryTests
         using var keys = KeyPair.Generate();
         plan!.Add(Tiers.Dht, keys.PeerId, [Tool("x")]);
         Assert.Equal(ProviderScore.Unknown, Assert.Single(plan.Best()).Reputation);
-        Assert.True(ProviderScore.Passes(0.8, 0.8));
-        Assert.True(ProviderScore.Passes(0.1, null));
-        Assert.False(ProviderScore.Passes(0.79, 0.8));
+        Assert.True(ProviderScore.MeetsMinimum(0.8, 0.8));
+        Assert.True(ProviderScore.MeetsMinimum(0.1, null));
+        Assert.False(ProviderScore.MeetsMinimum(0.79, 0.8));
     }
 
     [Fact]

@@ -111,7 +111,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         }
     }
 
-    private double GetWeight(string author) => author == _self ? 1 : _services.Trust?.WeightOf(author) ?? 1;
+    private double GetWeight(string author) => author == _self ? 1 : _services.Trust?.GetWeight(author) ?? 1;
 
     private void OnPlaybookFetched(PlaybookFetched fetched)
     {

@@ -171,7 +171,7 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
         if (_cachedPlaybook is not { } cached || cached.State != _state || cached.Trust != version)
         {
             var self = _state.Playbook.Self;
-            var weights = _services.Trust is { } trust ? new AuthorWeights(self, trust.WeightOf, trust.EarnedBy) : AuthorWeights.Uniform(self);
+            var weights = _services.Trust is { } trust ? new AuthorWeights(self, trust.GetWeight, trust.GetEarnedWeight) : AuthorWeights.Uniform(self);
             _cachedPlaybook = cached = (_state, version, _state.BuildPlaybook(weights));
         }
 

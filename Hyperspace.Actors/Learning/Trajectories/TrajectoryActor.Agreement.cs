@@ -19,7 +19,7 @@ internal sealed partial class TrajectoryActor
         {
             var self = _services.Identity.PeerId.ToString();
             if (
-                _registry.TryGet<ActorKeys.Reputation>(out var reputation) && Agreement.Of(self, RunClaims.FromRuns(self, _state.BestFirst)) is { Count: > 0 } replays
+                _registry.TryGet<ActorKeys.Reputation>(out var reputation) && AuthorAgreement.Compute(self, RunClaims.FromRuns(self, _state.BestFirst)) is { Count: > 0 } replays
             )
             {
                 reputation.Tell(new ReputationCommands.Replayed(ReplaySources.TaskType(_taskType), replays));
@@ -37,7 +37,7 @@ internal sealed partial class TrajectoryActor
         if (
             _registry.TryGet<ActorKeys.Reputation>(out var reputation)
             && !earlier.Exists(run => run.Author == self && run.Goal == localRun.Goal && run.Shape == localRun.Shape)
-            && Agreement.Of(self, RunClaims.FromRuns(self, [localRun, .. earlier.Where(run => run.Author != self)])) is { Count: > 0 } predictions
+            && AuthorAgreement.Compute(self, RunClaims.FromRuns(self, [localRun, .. earlier.Where(run => run.Author != self)])) is { Count: > 0 } predictions
         )
         {
             reputation.Tell(new ReputationCommands.Predicted(ReplaySources.TaskType(_taskType), predictions));

@@ -22,7 +22,7 @@ internal sealed partial class TrajectoryActor
         _trustVersion = _trust?.Version ?? 0;
         var known = _trustedAuthors = new Dictionary<string, bool>(StringComparer.Ordinal);
         return TrajectoryState.Empty(_services.Identity.PeerId.ToString(), TrajectoryLimits.Default, author =>
-            known.TryGetValue(author, out var isTrusted) ? isTrusted : known[author] = _trust?.WeightOf(author) > 0
+            known.TryGetValue(author, out var isTrusted) ? isTrusted : known[author] = _trust?.GetWeight(author) > 0
         );
     }
 

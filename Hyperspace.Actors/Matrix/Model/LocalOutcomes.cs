@@ -72,10 +72,10 @@ internal sealed record LocalOutcomes
                 var capabilityTally = default(Tally);
                 foreach (var outcome in outcomes[capability])
                 {
-                    capabilityTally += Predict(sums, outcome.Terms.AsSpan(), rarity) is { } good ? Tally.Of(good == outcome.Good) : default;
+                    capabilityTally += Predict(sums, outcome.Terms.AsSpan(), rarity) is { } good ? Tally.FromOutcome(good == outcome.Good) : default;
                 }
 
-                tally += capabilityTally.AtMost(MaxPerCapability);
+                tally += capabilityTally.CappedAt(MaxPerCapability);
             }
 
             if (tally.Count > 0)

@@ -78,7 +78,7 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
             ? order
             : string.CompareOrdinal(one.Author, other.Author);
 
-    private double GetWeight(string author) => trust?.WeightOf(author) ?? 1;
+    private double GetWeight(string author) => trust?.GetWeight(author) ?? 1;
 
     private long GetSize(string author) => model.GetSize(author) + (proofs.GetBytes(author) / EnvelopeUnit);
 

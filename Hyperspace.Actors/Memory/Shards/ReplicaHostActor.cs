@@ -162,7 +162,7 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
             candidates.Add(new RingMember(_services.LocalPeerId, ReplicaAnnouncements.GetAddressRange(_services.Network.ListenAddresses)));
         }
 
-        _membership = _membership.Next([.. candidates.Select(replica => replica.Peer)], _uptimes, _services.Trust.ReputationOf);
+        _membership = _membership.Next([.. candidates.Select(replica => replica.Peer)], _uptimes, _services.Trust.GetReputation);
         var members = _membership.SelectMembers(candidates);
         if (members.SequenceEqual(_ring.Members))
         {

@@ -166,7 +166,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         {
             var definition = new ToolDefinition(bid.Tool, "", [], WorkerInput.Schema, new Amount(bid.PriceMicro, currency.Value));
             var peer = call.Caller.ToString();
-            bids.Writer.TryWrite(new DiscoveredTool(new ToolId($"{peer}/{bid.Tool}"), definition, peer, trust.ReputationOf(peer), 1, "gossip"));
+            bids.Writer.TryWrite(new DiscoveredTool(new ToolId($"{peer}/{bid.Tool}"), definition, peer, trust.GetReputation(peer), 1, "gossip"));
         }
 
         await Task.CompletedTask.ConfigureAwait(false);

@@ -49,7 +49,7 @@ internal sealed class DiscoveryPlan
 
     /// <summary>Validates a discovery command and returns a plan or a refusal.</summary>
     /// <param name="command">The discovery command.</param>
-    /// <param name="reputationOf">Returns a provider's reputation. See <see cref="ITrust.ReputationOf"/>.</param>
+    /// <param name="reputationOf">Returns a provider's reputation. See <see cref="ITrust.GetReputation"/>.</param>
     /// <param name="hasNegativeEvidence">
     /// Returns whether there is evidence against a provider; see <see cref="ITrust.HasNegativeEvidence"/>. Providers without such evidence pass any minimum
     /// reputation. If null, only unknown providers are exempt.
@@ -132,7 +132,7 @@ internal sealed class DiscoveryPlan
 
     // This peer's own tools are exempt from the reputation filter.
     private bool IsTrusted(DiscoveredTool tool) =>
-        tool.Tier == Tiers.Registry || ProviderScore.Passes(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
+        tool.Tier == Tiers.Registry || ProviderScore.MeetsMinimum(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
 
     private bool IsAffordable(Amount price) => _command.MaxPrice is not { } most || price.IsZero || (price.Currency == most.Currency && price <= most);
 

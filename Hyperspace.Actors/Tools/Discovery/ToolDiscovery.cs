@@ -29,7 +29,7 @@ internal sealed class ToolDiscovery(
     /// <summary>Runs a discovery. Returns the result, or a refusal if the command is invalid.</summary>
     public async Task<object> RunAsync(ToolCommands.Discover command, CancellationToken cancellationToken)
     {
-        var (plan, refusal) = DiscoveryPlan.Of(command, peer.Trust.ReputationOf, peer.Trust.HasNegativeEvidence);
+        var (plan, refusal) = DiscoveryPlan.Of(command, peer.Trust.GetReputation, peer.Trust.HasNegativeEvidence);
         if (plan is null)
         {
             return refusal!;

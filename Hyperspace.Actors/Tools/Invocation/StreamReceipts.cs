@@ -40,7 +40,7 @@ internal sealed class StreamReceipts(PeerId payee, PayerId payer, string request
         if (
             sent.IsEmpty
             || Ratings.ReadReceipt(sent.Memory, out _) is not { } receipt
-            || !Ratings.IsOf(receipt, now, now)
+            || !Ratings.WasSignedDuring(receipt, now, now)
             || receipt.Payee != _payee
             || receipt.Content.Payer != payer.Value
             || receipt.Content.RequestId != requestId

@@ -4,28 +4,28 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>The immutable evidence that this peer has collected about one other peer.</summary>
-internal sealed record PeerExperience
+internal sealed record PeerEvidence
 {
     /// <summary>The evidence for an unknown peer.</summary>
-    public static PeerExperience Empty { get; } = new();
+    public static PeerEvidence Empty { get; } = new();
 
     /// <summary>The agreement counts by source. Depending on the source, the value is the latest report or the sum of all reports.</summary>
     public ImmutableSortedDictionary<string, Tally> Replays { get; init; } = ImmutableSortedDictionary.Create<string, Tally>(StringComparer.Ordinal);
 
     /// <summary>The results of the peer's recent predictions, covering at most <see cref="TrustRules.RecentWindow"/> outcomes.</summary>
-    public Tally Recent { get; init; }
+    public Tally RecentPredictions { get; init; }
 
     /// <summary>The time when the peer was last found to lie, or null if it never was.</summary>
-    public DateTimeOffset? LiedAt { get; init; }
+    public DateTimeOffset? LieDetectedAt { get; init; }
 
     /// <summary>The results of the peer's predictions since it was found to lie.</summary>
-    public Tally SinceLie { get; init; }
+    public Tally PredictionsSinceLie { get; init; }
 
-    /// <summary>The results of this peer's calls to the other peer's tools, decayed as of <see cref="CallsAt"/>.</summary>
+    /// <summary>The results of this peer's calls to the other peer's tools, decayed as of <see cref="CallsUpdatedAt"/>.</summary>
     public Tally Calls { get; init; }
 
     /// <summary>The time when <see cref="Calls"/> was last updated.</summary>
-    public DateTimeOffset CallsAt { get; init; }
+    public DateTimeOffset CallsUpdatedAt { get; init; }
 
     /// <summary>The all-time number of paid calls.</summary>
     public long PaidCalls { get; init; }
@@ -36,16 +36,16 @@ internal sealed record PeerExperience
     /// <summary>
     /// The agreement between the peer's current outcome totals in the matrix and the latest local outcomes. An author that copies local outcomes also agrees.
     /// </summary>
-    public Tally Sums => Replays.GetValueOrDefault(ReplaySources.Matrix);
+    public Tally MatrixAgreement => Replays.GetValueOrDefault(ReplaySources.Matrix);
 
     /// <summary>The agreement between the peer's runs and local runs, summed over all task types.</summary>
-    public Tally Runs => Replays.Where(r => ReplaySources.IsTaskType(r.Key)).Aggregate(default(Tally), (sum, r) => sum + r.Value);
+    public Tally RunAgreement => Replays.Where(r => ReplaySources.IsTaskType(r.Key)).Aggregate(default(Tally), (sum, r) => sum + r.Value);
 
     /// <summary>
-    /// The combination of <see cref="Sums"/> and <see cref="Runs"/>. Both describe the same outcomes, so each count is the maximum of the two instead of their
+    /// The combination of <see cref="MatrixAgreement"/> and <see cref="RunAgreement"/>. Both describe the same outcomes, so each count is the maximum of the two instead of their
     /// sum.
     /// </summary>
-    public Tally Agreement => new(Math.Max(Sums.For, Runs.For), Math.Max(Sums.Against, Runs.Against));
+    public Tally Agreement => new(Math.Max(MatrixAgreement.For, RunAgreement.For), Math.Max(MatrixAgreement.Against, RunAgreement.Against));
 
     /// <summary>
     /// How well the outcomes that the peer had already published predicted later local outcomes. Matrix totals and runs describe the same outcomes, so each
@@ -69,17 +69,17 @@ internal sealed record PeerExperience
     public Tally Consensus => Replays.GetValueOrDefault(ReplaySources.Consensus);
 
     /// <summary>Returns the evidence after a new report from a source.</summary>
-    public PeerExperience Replayed(string source, Tally now, DateTimeOffset at)
+    public PeerEvidence WithReplay(string source, Tally tally, DateTimeOffset at)
     {
         var before = Predictions;
-        var next = this with { Replays = Replays.SetItem(source, now) };
-        var news = new Tally(Math.Max(0, next.Predictions.For - before.For), Math.Max(0, next.Predictions.Against - before.Against));
-        next = next with { Recent = Recent.AtMost(Math.Max(0, TrustRules.RecentWindow - news.Count)) + news.AtMost(TrustRules.RecentWindow) };
-        if (LiedAt is not null)
+        var next = this with { Replays = Replays.SetItem(source, tally) };
+        var added = new Tally(Math.Max(0, next.Predictions.For - before.For), Math.Max(0, next.Predictions.Against - before.Against));
+        next = next with { RecentPredictions = RecentPredictions.CappedAt(Math.Max(0, TrustRules.RecentWindow - added.Count)) + added.CappedAt(TrustRules.RecentWindow) };
+        if (LieDetectedAt is not null)
         {
-            next = next with { SinceLie = SinceLie + news };
+            next = next with { PredictionsSinceLie = PredictionsSinceLie + added };
         }
 
-        return TrustRules.IsLying(next) ? next with { LiedAt = at, SinceLie = default } : next;
+        return TrustRules.IsLying(next) ? next with { LieDetectedAt = at, PredictionsSinceLie = default } : next;
     }
 }

@@ -5,11 +5,11 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>An author's claim that an action succeeded or failed. This peer's own outcomes are also represented as claims.</summary>
 /// <param name="Author">The id of the peer that observed the outcome.</param>
 /// <param name="Subject">A key that identifies the action by its goal, tool and parameters.</param>
-/// <param name="Good">Whether the action succeeded.</param>
-internal readonly record struct Claim(string Author, string Subject, bool Good);
+/// <param name="IsSuccess">Whether the action succeeded.</param>
+internal readonly record struct Claim(string Author, string Subject, bool IsSuccess);
 
 /// <summary>Measures how well other authors' claims agree with this peer's outcomes.</summary>
-internal static class Agreement
+internal static class AuthorAgreement
 {
     /// <summary>
     /// Counts, for each author, the subjects on which the author's majority claim agrees or disagrees with this peer's outcome. Each subject counts once,
@@ -18,21 +18,21 @@ internal static class Agreement
     /// <param name="self">This peer's id. This peer's claims are the reference for the comparison.</param>
     /// <param name="claims">The claims of all authors, including this peer.</param>
     /// <returns>One entry for each author that shares a subject with this peer, sorted by author.</returns>
-    public static IReadOnlyList<Replay> Of(string self, IEnumerable<Claim> claims)
+    public static IReadOnlyList<Replay> Compute(string self, IEnumerable<Claim> claims)
     {
         var balances = claims
             .GroupBy(c => (c.Author, c.Subject))
-            .Select(g => (g.Key.Author, g.Key.Subject, Sign: Math.Sign(g.Sum(c => c.Good ? 1 : -1))))
+            .Select(g => (g.Key.Author, g.Key.Subject, Sign: Math.Sign(g.Sum(c => c.IsSuccess ? 1 : -1))))
             .Where(b => b.Sign != 0)
             .ToList();
-        var own = balances.Where(b => b.Author == self).ToDictionary(b => b.Subject, b => b.Sign, StringComparer.Ordinal);
+        var localSigns = balances.Where(b => b.Author == self).ToDictionary(b => b.Subject, b => b.Sign, StringComparer.Ordinal);
         return
         [
             .. balances
-                .Where(b => b.Author != self && own.ContainsKey(b.Subject))
+                .Where(b => b.Author != self && localSigns.ContainsKey(b.Subject))
                 .GroupBy(b => b.Author, StringComparer.Ordinal)
                 .OrderBy(g => g.Key, StringComparer.Ordinal)
-                .Select(g => new Replay(g.Key, g.Count(b => own[b.Subject] == b.Sign), g.Count(b => own[b.Subject] != b.Sign))),
+                .Select(g => new Replay(g.Key, g.Count(b => localSigns[b.Subject] == b.Sign), g.Count(b => localSigns[b.Subject] != b.Sign))),
         ];
     }
 }

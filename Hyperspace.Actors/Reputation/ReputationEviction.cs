@@ -4,20 +4,20 @@ namespace Hyperspace.Actors.Reputation;
 /// The eviction policy for reputation data. Ratings from untrusted peers do not protect an entry, so fabricated peers and ratings displace each other and never
 /// this peer's own observations.
 /// </summary>
-internal static class Eviction
+internal static class ReputationEviction
 {
     // Retention priority by kind of evidence. Local calls rank highest, because other peers cannot fabricate them.
-    private const int OwnCalls = 4;
-    private const int KnownLiar = 3;
-    private const int OwnOutcomes = 2;
-    private const int TrustedRating = 1;
+    private const int LocalCallsPriority = 4;
+    private const int KnownLiarPriority = 3;
+    private const int LocalOutcomesPriority = 2;
+    private const int TrustedRatingPriority = 1;
 
     /// <summary>Returns the <paramref name="count"/> peers with the least evidence. Ties are broken by id.</summary>
-    public static IEnumerable<string> Peers(ReputationState state, int count, DateTimeOffset now)
+    public static IEnumerable<string> SelectPeers(ReputationState state, int count, DateTimeOffset now)
     {
-        var trusts = Trusts(state, now);
+        var isTrusted = CreateTrustPredicate(state, now);
         return state
-            .Peers.Select(p => (Id: p.Key, Worth: WorthOf(p.Value, state.Self, trusts)))
+            .Peers.Select(p => (Id: p.Key, Worth: GetPriority(p.Value, state.Self, isTrusted)))
             .OrderBy(p => p.Worth)
             .ThenBy(p => p.Id, StringComparer.Ordinal)
             .Take(count)
@@ -25,25 +25,25 @@ internal static class Eviction
     }
 
     /// <summary>
-    /// Returns the ratings to evict so that <paramref name="kept"/> remain, grouped by rated peer. Ratings from untrusted raters are evicted first, then the
+    /// Returns the ratings to evict so that <paramref name="retainCount"/> remain, grouped by rated peer. Ratings from untrusted raters are evicted first, then the
     /// oldest ratings of the most active raters. This peer's ratings are never evicted.
     /// </summary>
-    public static ILookup<string, (string Rater, string ReceiptId)> Ratings(ReputationState state, int kept, DateTimeOffset now)
+    public static ILookup<string, (string Rater, string ReceiptId)> SelectRatings(ReputationState state, int retainCount, DateTimeOffset now)
     {
-        var trusts = Trusts(state, now);
+        var isTrusted = CreateTrustPredicate(state, now);
         return state
             .Peers.SelectMany(p => p.Value.Ratings.Raters.SelectMany(r => r.Value.Values.Select(entry => (Ratee: p.Key, Rater: r.Key, Entry: entry))))
             .GroupBy(r => r.Rater, StringComparer.Ordinal)
-            .SelectMany(said =>
-                said.OrderByDescending(r => r.Entry.Stamp)
+            .SelectMany(raterRatings =>
+                raterRatings.OrderByDescending(r => r.Entry.Stamp)
                     .ThenBy(r => r.Ratee, StringComparer.Ordinal)
                     .ThenBy(r => r.Entry.ReceiptId, StringComparer.Ordinal)
                     .Select(
                         (r, later) =>
                             (
                                 Rating: r,
-                                Rank: said.Key == state.Self ? 0
-                                : trusts(said.Key) ? 1
+                                Rank: raterRatings.Key == state.Self ? 0
+                                : isTrusted(raterRatings.Key) ? 1
                                 : 2,
                                 Later: later
                             )
@@ -52,32 +52,32 @@ internal static class Eviction
             .OrderBy(r => r.Rank)
             .ThenBy(r => r.Later)
             .ThenBy(r => r.Rating.Rater, StringComparer.Ordinal)
-            .Skip(kept)
+            .Skip(retainCount)
             .Where(r => r.Rank > 0)
             .ToLookup(r => r.Rating.Ratee, r => (r.Rating.Rater, r.Rating.Entry.ReceiptId), StringComparer.Ordinal);
     }
 
-    private static (int Kind, double Count) WorthOf(PeerExperience record, string self, Func<string, bool> trusts) =>
+    private static (int Kind, double Count) GetPriority(PeerEvidence record, string self, Func<string, bool> isTrusted) =>
         record switch
         {
-            { Calls.Count: > 0 } or { PaidCalls: > 0 } => (OwnCalls, record.Calls.Count),
-            _ when record.Ratings.Raters.ContainsKey(self) => (OwnCalls, 1),
-            { LiedAt: not null } => (KnownLiar, record.Predictions.Count),
-            _ when record.Predictions is { Count: > 0 } own => (OwnOutcomes, own.Count),
-            _ when record.Ratings.Raters.Keys.Count(trusts) is > 0 and var raters => (TrustedRating, raters),
+            { Calls.Count: > 0 } or { PaidCalls: > 0 } => (LocalCallsPriority, record.Calls.Count),
+            _ when record.Ratings.Raters.ContainsKey(self) => (LocalCallsPriority, 1),
+            { LieDetectedAt: not null } => (KnownLiarPriority, record.Predictions.Count),
+            _ when record.Predictions is { Count: > 0 } predictions => (LocalOutcomesPriority, predictions.Count),
+            _ when record.Ratings.Raters.Keys.Count(isTrusted) is > 0 and var raters => (TrustedRatingPriority, raters),
 
             // Lowest priority, because it is easy to agree with outcomes that this peer has already published.
             _ => (0, record.Consensus.Count + record.Agreement.Count),
         };
 
-    private static Func<string, bool> Trusts(ReputationState state, DateTimeOffset now)
+    private static Func<string, bool> CreateTrustPredicate(ReputationState state, DateTimeOffset now)
     {
-        var known = new Dictionary<string, bool>(StringComparer.Ordinal);
+        var cache = new Dictionary<string, bool>(StringComparer.Ordinal);
         return rater =>
         {
-            if (!known.TryGetValue(rater, out var trusted))
+            if (!cache.TryGetValue(rater, out var trusted))
             {
-                known[rater] = trusted = state.Trusts(rater, now);
+                cache[rater] = trusted = state.IsTrusted(rater, now);
             }
 
             return trusted;

@@ -10,7 +10,7 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
 {
     private const int MaxKeys = 4096;
     private const int MinKeys = 256;
-    private const int MaxKeysOfAll = 262_144;
+    private const int MaxTotalKeys = 262_144;
 
     /// <summary>
     /// Samples an author's opinions on at most 4,096 keys, or fewer when there are many authors. The same sampling order is used for every author.
@@ -21,20 +21,20 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
     /// tie. Keys must be distinct.
     /// </param>
     /// <param name="authors">The number of authors that will be compared.</param>
-    public static AuthorOpinions Of(string peerId, IEnumerable<KeyValuePair<ulong, int>> opinions, int authors) =>
+    public static AuthorOpinions Create(string peerId, IEnumerable<KeyValuePair<ulong, int>> opinions, int authors) =>
         new(
             peerId,
             [
                 .. opinions
                     .Where(o => o.Value != 0)
-                    .Select(o => (Key: Mixed(o.Key), Sign: Math.Sign(o.Value)))
+                    .Select(o => (Key: Mix(o.Key), Sign: Math.Sign(o.Value)))
                     .OrderBy(o => o.Key)
-                    .Take(Math.Clamp(MaxKeysOfAll / Math.Max(1, authors), MinKeys, MaxKeys)),
+                    .Take(Math.Clamp(MaxTotalKeys / Math.Max(1, authors), MinKeys, MaxKeys)),
             ]
         );
 
     /// <summary>Scrambles a key with the splitmix64 bijection, which removes any ordering among keys.</summary>
-    private static ulong Mixed(ulong key)
+    private static ulong Mix(ulong key)
     {
         var mixed = (key ^ (key >> 30)) * 0xBF58476D1CE4E5B9;
         mixed = (mixed ^ (mixed >> 27)) * 0x94D049BB133111EB;
@@ -46,17 +46,17 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
 /// Compares authors with each other, for use while this peer has few outcomes of its own. Each author casts one weighted vote on every other author, regardless
 /// of how many outcomes it has published. Authors with nearly identical outcomes share a single vote unless other authors confirm them.
 /// </summary>
-internal static class Consensus
+internal static class AuthorConsensus
 {
     /// <summary>
     /// The maximum number of voting authors. The authors with the greatest weight are selected. Ties are broken at random, so an attacker cannot get onto the
     /// jury by choosing a peer id.
     /// </summary>
-    public const int MaxJury = 96;
+    public const int MaxJurySize = 96;
 
-    private const int Dimensions = 256;
-    private const float NearlyTheSame = 0.95f;
-    private const double SureDeviations = 2;
+    private const int SketchDimensions = 256;
+    private const float DuplicateSimilarity = 0.95f;
+    private const double FullVoteDeviations = 2;
 
     /// <summary>
     /// Computes how many other authors confirm and contradict each author. A vote, from −1 to 1, is the confidence that two authors agree on the keys that they
@@ -64,35 +64,35 @@ internal static class Consensus
     /// </summary>
     /// <param name="authors">The distinct authors, excluding this peer.</param>
     /// <param name="random">The random number generator that breaks ties when the jury is selected.</param>
-    /// <param name="witnessWeightOf">
-    /// A function that returns the weight of an author's vote, from 0 to 1 (<see cref="ITrust.WitnessWeightOf"/>), or null to give every vote full weight.
+    /// <param name="getWitnessWeight">
+    /// A function that returns the weight of an author's vote, from 0 to 1 (<see cref="ITrust.GetWitnessWeight"/>), or null to give every vote full weight.
     /// </param>
-    public static IReadOnlyList<Replay> Of(IReadOnlyList<AuthorOpinions> authors, Random random, Func<string, double>? witnessWeightOf = null)
+    public static IReadOnlyList<Replay> Compute(IReadOnlyList<AuthorOpinions> authors, Random random, Func<string, double>? getWitnessWeight = null)
     {
         var signs = authors.Select(v => v.Signs).ToArray();
-        var weights = authors.Select(v => witnessWeightOf?.Invoke(v.PeerId) ?? 1).ToArray();
+        var weights = authors.Select(v => getWitnessWeight?.Invoke(v.PeerId) ?? 1).ToArray();
         var jury = Enumerable.Range(0, authors.Count).ToArray();
-        if (jury.Length > MaxJury)
+        if (jury.Length > MaxJurySize)
         {
             random.Shuffle(jury);
-            jury = [.. jury.OrderByDescending(j => weights[j]).Take(MaxJury)];
+            jury = [.. jury.OrderByDescending(j => weights[j]).Take(MaxJurySize)];
         }
 
-        var votes = signs.Select((s, i) => jury.Select(j => i == j ? 0 : Vote(s, signs[j])).ToArray()).ToArray();
-        var shares = Shares(signs, jury, votes).Select((share, j) => share * weights[jury[j]]).ToArray();
-        var first = votes.Select(v => Count(v, shares)).ToArray();
+        var votes = signs.Select((s, i) => jury.Select(j => i == j ? 0 : ComputeVote(s, signs[j])).ToArray()).ToArray();
+        var shares = ComputeVoteShares(signs, jury, votes).Select((share, j) => share * weights[jury[j]]).ToArray();
+        var first = votes.Select(v => TallyVotes(v, shares)).ToArray();
         var trustedShares = shares.Select((share, j) => first[jury[j]].For > first[jury[j]].Against ? share : 0).ToArray();
-        return [.. votes.Select((v, i) => Count(v, trustedShares)).Select((tally, i) => new Replay(authors[i].PeerId, tally.For, tally.Against))];
+        return [.. votes.Select((v, i) => TallyVotes(v, trustedShares)).Select((tally, i) => new Replay(authors[i].PeerId, tally.For, tally.Against))];
     }
 
     /// <summary>Returns each juror's share of a vote: 1, or an equal fraction of the single vote that authors with nearly identical outcomes share.</summary>
-    private static double[] Shares(IReadOnlyList<(ulong Key, int Sign)>[] signs, int[] jury, double[][] votes)
+    private static double[] ComputeVoteShares(IReadOnlyList<(ulong Key, int Sign)>[] signs, int[] jury, double[][] votes)
     {
         var shares = Enumerable.Repeat(1.0, jury.Length).ToArray();
-        var sketches = jury.Select(j => Sketch(signs[j])).ToArray();
+        var sketches = jury.Select(j => CreateSketch(signs[j])).ToArray();
         for (var i = 0; i < jury.Length; i++)
         {
-            var same = Enumerable.Range(0, jury.Length).Where(j => TensorPrimitives.Dot<float>(sketches[i], sketches[j]) >= NearlyTheSame).ToHashSet();
+            var same = Enumerable.Range(0, jury.Length).Where(j => TensorPrimitives.Dot<float>(sketches[i], sketches[j]) >= DuplicateSimilarity).ToHashSet();
             var outside = Enumerable.Range(0, jury.Length).Where(j => !same.Contains(j)).Select(j => votes[jury[i]][j]).ToList();
 
             // If there are no other authors to compare with, agreement is not evidence of collusion.
@@ -102,22 +102,22 @@ internal static class Consensus
         return shares;
     }
 
-    private static Tally Count(double[] votes, double[] shares) =>
+    private static Tally TallyVotes(double[] votes, double[] shares) =>
         votes.Zip(shares, (vote, share) => new Tally(Math.Max(0, vote) * share, Math.Max(0, -vote) * share)).Aggregate(default(Tally), (sum, t) => sum + t);
 
     /// <summary>
     /// Returns a vote from −1 to 1: how far the agreement of two authors deviates from chance, scaled so that a statistically significant deviation is a full
     /// vote. Both lists must be sorted by key.
     /// </summary>
-    private static double Vote(IReadOnlyList<(ulong Key, int Sign)> left, IReadOnlyList<(ulong Key, int Sign)> right)
+    private static double ComputeVote(IReadOnlyList<(ulong Key, int Sign)> left, IReadOnlyList<(ulong Key, int Sign)> right)
     {
-        var (both, agreed) = (0, 0);
+        var (sharedKeys, agreed) = (0, 0);
         for (int l = 0, r = 0; l < left.Count && r < right.Count; )
         {
             var order = left[l].Key.CompareTo(right[r].Key);
             if (order == 0)
             {
-                both++;
+                sharedKeys++;
                 agreed += left[l].Sign == right[r].Sign ? 1 : 0;
             }
 
@@ -125,18 +125,18 @@ internal static class Consensus
             r += order >= 0 ? 1 : 0;
         }
 
-        return both == 0 ? 0 : Math.Clamp(((2 * agreed) - both) / Math.Sqrt(both) / SureDeviations, -1, 1) * Math.Min(1, both / TrustRules.MinEvidence);
+        return sharedKeys == 0 ? 0 : Math.Clamp(((2 * agreed) - sharedKeys) / Math.Sqrt(sharedKeys) / FullVoteDeviations, -1, 1) * Math.Min(1, sharedKeys / TrustRules.MinEvidence);
     }
 
     /// <summary>
     /// Creates a count sketch: a low-dimensional unit vector. The dot product of two sketches approximates the cosine similarity of the authors' opinions.
     /// </summary>
-    private static float[] Sketch(IReadOnlyList<(ulong Key, int Sign)> signs)
+    private static float[] CreateSketch(IReadOnlyList<(ulong Key, int Sign)> signs)
     {
-        var sketch = new float[Dimensions];
+        var sketch = new float[SketchDimensions];
         foreach (var (key, sign) in signs)
         {
-            sketch[key % Dimensions] += (key >> 32 & 1) == 0 ? sign : -sign;
+            sketch[key % SketchDimensions] += (key >> 32 & 1) == 0 ? sign : -sign;
         }
 
         var length = TensorPrimitives.Norm(sketch);

@@ -4,25 +4,25 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>Builds a human-readable explanation of a peer's reputation.</summary>
-internal static class Explanations
+internal static class ReputationExplainer
 {
     /// <summary>Creates the reputation view of a peer, with one reason for each kind of evidence that exists.</summary>
-    public static ReputationView Of(ReputationState state, TrustTable table, string peerId, DateTimeOffset now)
+    public static ReputationView Explain(ReputationState state, TrustTable table, string peerId, DateTimeOffset now)
     {
-        var (record, weight) = (state.Of(peerId), table.WeightOf(peerId));
-        var earned = table.EarnedBy(peerId);
-        var (calls, ratings, _) = TrustTable.EvidenceOf(record, earned, record.Ratings.Weighed(table.EarnedBy, now), now);
+        var (record, weight) = (state.GetEvidence(peerId), table.GetWeight(peerId));
+        var earned = table.GetEarnedWeight(peerId);
+        var (calls, ratings, _) = TrustTable.GetProviderEvidence(record, earned, record.Ratings.GetWeightedTally(table.GetEarnedWeight, now), now);
         List<ReputationReason> reasons = [];
         if (peerId == state.Self)
         {
-            reasons.Add(Reason("quarantine", default, "This is the local peer, so its outcomes have full weight."));
-            return new ReputationView(peerId, table.ReputationOf(peerId), weight, Quarantined: false, reasons);
+            reasons.Add(CreateReason("quarantine", default, "This is the local peer, so its outcomes have full weight."));
+            return new ReputationView(peerId, table.GetReputation(peerId), weight, Quarantined: false, reasons);
         }
 
         if (record.Predictions is { Count: > 0 } replayed)
         {
             reasons.Add(
-                Reason(
+                CreateReason(
                     "replay",
                     replayed,
                     $"The peer's published outcomes correctly predicted {replayed.For:0} of {replayed.Count:0} local outcomes "
@@ -31,15 +31,15 @@ internal static class Explanations
             );
         }
 
-        if (record.Recent is { Count: > 0 } recent && recent.Upper(2) < 0.5)
+        if (record.RecentPredictions is { Count: > 0 } recent && recent.UpperBound(2) < 0.5)
         {
-            reasons.Add(Reason("replay", recent, $"The peer's recent predictions of local outcomes were wrong in {recent.Against:0} of {recent.Count:0} cases."));
+            reasons.Add(CreateReason("replay", recent, $"The peer's recent predictions of local outcomes were wrong in {recent.Against:0} of {recent.Count:0} cases."));
         }
 
         if (record.Consensus is { Count: > 0 } consensus)
         {
             reasons.Add(
-                Reason(
+                CreateReason(
                     "consensus",
                     consensus,
                     $"About {consensus.For:0.#} other peers agree with the peer, and about {consensus.Against:0.#} disagree. "
@@ -51,7 +51,7 @@ internal static class Explanations
         if (calls.Count > 0)
         {
             reasons.Add(
-                Reason(
+                CreateReason(
                     "calls",
                     calls,
                     $"About {calls.For:0.#} calls to the peer succeeded and {calls.Against:0.#} failed; {record.PaidCalls} were paid. "
@@ -62,47 +62,47 @@ internal static class Explanations
 
         if (!record.Ratings.Raters.IsEmpty)
         {
-            var own = record.Ratings.Raters.ContainsKey(state.Self);
-            var others = record.Ratings.Raters.Count - (own ? 1 : 0);
+            var isRatedLocally = record.Ratings.Raters.ContainsKey(state.Self);
+            var otherRaters = record.Ratings.Raters.Count - (isRatedLocally ? 1 : 0);
             reasons.Add(
-                Reason(
+                CreateReason(
                     "ratings",
                     ratings,
-                    others == 0
+                    otherRaters == 0
                         ? $"The local agent rated the peer."
-                        : $"{(own ? "The local agent and " : "")}{others} other {(others == 1 ? "peer" : "peers")} with receipts rated the peer. "
+                        : $"{(isRatedLocally ? "The local agent and " : "")}{otherRaters} other {(otherRaters == 1 ? "peer" : "peers")} with receipts rated the peer. "
                             + $"Each rater counts at most once and is weighted by trust."
                 )
             );
         }
 
-        if (record.LiedAt is { } caught)
+        if (record.LieDetectedAt is { } caught)
         {
             reasons.Add(
-                Reason(
+                CreateReason(
                     "caught",
-                    record.SinceLie,
+                    record.PredictionsSinceLie,
                     $"The peer's outcomes were found to be false on {caught.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)} "
-                        + $"UTC. Since then it has made {record.SinceLie.For:0} correct and {record.SinceLie.Against:0} incorrect predictions."
+                        + $"UTC. Since then it has made {record.PredictionsSinceLie.For:0} correct and {record.PredictionsSinceLie.Against:0} incorrect predictions."
                 )
             );
         }
 
-        reasons.Add(Reason("quarantine", default, Verdict(state, record, earned, weight)));
-        return new ReputationView(peerId, table.ReputationOf(peerId), weight, weight == 0, reasons);
+        reasons.Add(CreateReason("quarantine", default, DescribeWeight(state, record, earned, weight)));
+        return new ReputationView(peerId, table.GetReputation(peerId), weight, weight == 0, reasons);
     }
 
-    private static string Verdict(ReputationState state, PeerExperience record, double earned, double weight) =>
+    private static string DescribeWeight(ReputationState state, PeerEvidence record, double earned, double weight) =>
         (earned, weight) switch
         {
             (> 0, _) => $"The peer's experience has a weight of {weight:0.##}.",
             (_, > 0) => $"No other peer can confirm the peer yet, so its experience has a provisional weight of {weight:0.##}.",
-            _ when record.LiedAt is not null => "The peer's experience is stored but ignored until it has predicted outcomes correctly for some time.",
-            _ when TrustRules.HasEvidence(record, state.Confirmations) =>
+            _ when record.LieDetectedAt is not null => "The peer's experience is stored but ignored until it has predicted outcomes correctly for some time.",
+            _ when TrustRules.HasEvidence(record, state.RequiredConfirmations) =>
                 "The peer's experience is ignored, because it agrees with observed outcomes no better than chance.",
             _ => $"The peer is in quarantine. Its experience will count after it has been compared with {TrustRules.MinEvidence:0} local outcomes, or "
-                + $"after {state.Confirmations} independent peers agree with it.",
+                + $"after {state.RequiredConfirmations} independent peers agree with it.",
         };
 
-    private static ReputationReason Reason(string kind, Tally tally, string text) => new(kind, Math.Round(tally.For, 3), Math.Round(tally.Against, 3), text);
+    private static ReputationReason CreateReason(string kind, Tally tally, string text) => new(kind, Math.Round(tally.For, 3), Math.Round(tally.Against, 3), text);
 }
