@@ -17,25 +17,25 @@ namespace Hyperspace.Actors.State;
 internal sealed partial class SessionActor
 {
     // Reservations that were open at recovery and whose calls may still be running.
-    private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _recoveredReservations = new(StringComparer.Ordinal);
 
     private void ResolveOpenReservations()
     {
         if (_state is null)
             return;
-        SetReceiveTimeout(_options.IdleAfter);
+        SetReceiveTimeout(_options.IdleTimeout);
         if (PeerCluster.For(Context.System) is null)
         {
             _state.Open.Values.ToList().ForEach(Resolve);
         }
         else
         {
-            _moved.UnionWith(_state.Open.Keys);
-            AskAfterMovedCalls();
+            _recoveredReservations.UnionWith(_state.Open.Keys);
+            PollRecoveredCalls();
         }
 
         foreach (var paid in _state.Refundable.Keys)
-            Self.Tell(new AskChannel(paid, _options.FirstResolveDelay));
+            Self.Tell(new PollPayment(paid, _options.InitialResolveDelay));
     }
 
     private void Resolve(SessionEvents.AmountReserved reservation)
@@ -43,7 +43,7 @@ internal sealed partial class SessionActor
         if (reservation.ChannelKey is null)
             ReleaseRecovered(reservation);
         else
-            Self.Tell(new AskChannel(reservation.ReservationId, _options.FirstResolveDelay));
+            Self.Tell(new PollPayment(reservation.ReservationId, _options.InitialResolveDelay));
     }
 
     /// <summary>
@@ -53,7 +53,7 @@ internal sealed partial class SessionActor
     private void WatchPayment(SessionEvents.AmountReserved reservation)
     {
         if (Context.System.Settings.HasCluster && IsPayment(reservation))
-            Timers.StartSingleTimer(reservation.ReservationId, new AskChannel(reservation.ReservationId, _options.FirstResolveDelay), _options.PaymentTimeout);
+            Timers.StartSingleTimer(reservation.ReservationId, new PollPayment(reservation.ReservationId, _options.InitialResolveDelay), _options.PaymentTimeout);
     }
 
     private static bool IsPayment(SessionEvents.AmountReserved reservation) =>
@@ -62,18 +62,18 @@ internal sealed partial class SessionActor
     /// <summary>
     /// Polls the gateway for recovered calls that have ended. Polling is needed because a call's outcome may have been sent to a process that no longer exists.
     /// </summary>
-    private void AskAfterMovedCalls()
+    private void PollRecoveredCalls()
     {
-        _moved.IntersectWith(_state!.Open.Keys);
-        if (_moved.Count == 0)
+        _recoveredReservations.IntersectWith(_state!.Open.Keys);
+        if (_recoveredReservations.Count == 0)
             return;
-        PeerCluster.For(Context.System)!.Gateway.Tell(new GatewayCommands.FindEndedCalls([.. _moved]));
-        Timers.StartSingleTimer(typeof(AskGateway), new AskGateway(), _options.FirstResolveDelay);
+        PeerCluster.For(Context.System)!.Gateway.Tell(new GatewayCommands.FindEndedCalls([.. _recoveredReservations]));
+        Timers.StartSingleTimer(typeof(PollGateway), new PollGateway(), _options.InitialResolveDelay);
     }
 
     private void OnCallsEnded(CallsEnded ended)
     {
-        foreach (var id in ended.ReservationIds.Where(_moved.Remove))
+        foreach (var id in ended.ReservationIds.Where(_recoveredReservations.Remove))
         {
             if (_state!.Open.TryGetValue(id, out var reservation))
                 Resolve(reservation);
@@ -81,37 +81,37 @@ internal sealed partial class SessionActor
     }
 
     /// <summary>Resends pending recalls to the session region so that the session's next instance handles them, then stops this actor.</summary>
-    private void HandOver()
+    private void HandOffWaitersAndStop()
     {
-        if (_waiting.Count > 0 && _registry.TryGet<ActorKeys.Sessions>(out var sessions))
-            _waiting.ForEach(waiting => sessions.Tell(waiting.Recall, waiting.ReplyTo));
+        if (_pendingRecalls.Count > 0 && _registry.TryGet<ActorKeys.Sessions>(out var sessions))
+            _pendingRecalls.ForEach(waiting => sessions.Tell(waiting.Recall, waiting.ReplyTo));
         Context.Stop(Self);
     }
 
-    private void OnAskChannel(AskChannel ask)
+    private void OnPollPayment(PollPayment poll)
     {
         if (
-            (_state?.Open.GetValueOrDefault(ask.ReservationId)?.ChannelKey ?? _state?.Refundable.GetValueOrDefault(ask.ReservationId).ChannelKey)
+            (_state?.Open.GetValueOrDefault(poll.ReservationId)?.ChannelKey ?? _state?.Refundable.GetValueOrDefault(poll.ReservationId).ChannelKey)
             is not { } channelKey
         )
             return;
         if (channelKey.StartsWith(FetchCommands.ChannelPrefix, StringComparison.Ordinal))
         {
             if (_registry.TryGet<ActorKeys.Fetches>(out var fetches))
-                fetches.Tell(new FetchCommands.Resolve(channelKey, ask.ReservationId));
+                fetches.Tell(new FetchCommands.Resolve(channelKey, poll.ReservationId));
         }
         else if (channelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal))
         {
             if (_registry.TryGet<ActorKeys.Tasks>(out var tasks))
-                tasks.Tell(new TaskCommands.Resolve(new TaskId(channelKey[TaskCommands.ChannelPrefix.Length..]), ask.ReservationId));
+                tasks.Tell(new TaskCommands.Resolve(new TaskId(channelKey[TaskCommands.ChannelPrefix.Length..]), poll.ReservationId));
         }
         else if (_registry.TryGet<ActorKeys.PayerChannels>(out var channels))
         {
-            channels.Tell(new PayerChannelCommands.Resolve(ChannelKey.Parse(channelKey), ask.ReservationId) { SessionId = _state!.Begun.Id });
+            channels.Tell(new PayerChannelCommands.Resolve(ChannelKey.Parse(channelKey), poll.ReservationId) { SessionId = _state!.Begun.Id });
         }
 
-        var next = ask.NextDelay * 2 < _options.LastResolveDelay ? ask.NextDelay * 2 : _options.LastResolveDelay;
-        Timers.StartSingleTimer(ask.ReservationId, new AskChannel(ask.ReservationId, next), ask.NextDelay);
+        var next = poll.NextDelay * 2 < _options.MaxResolveDelay ? poll.NextDelay * 2 : _options.MaxResolveDelay;
+        Timers.StartSingleTimer(poll.ReservationId, new PollPayment(poll.ReservationId, next), poll.NextDelay);
     }
 
     private void OnPaymentStatus(PaymentStatus payment)
@@ -119,7 +119,7 @@ internal sealed partial class SessionActor
         if (_state?.DecideRefund(payment) is { } refunded)
         {
             Timers.Cancel(payment.RequestId);
-            PersistUnasked(refunded);
+            PersistWithoutReply(refunded);
             return;
         }
 
@@ -132,7 +132,7 @@ internal sealed partial class SessionActor
             return;
         }
 
-        var step = RecoveredStep(
+        var step = CreateRecoveredStep(
             reservation,
             payment.Refunded.IsZero ? "the payment was accepted, but the operation's result was lost" : "the operation failed and its price was refunded"
         );
@@ -142,8 +142,8 @@ internal sealed partial class SessionActor
         var decision = SessionState.Decide(_state, commit, _options.Guard, _time.GetUtcNow());
         if (!payment.MayBeRefunded)
             Timers.Cancel(payment.RequestId);
-        if (decision.Event is { } happened)
-            PersistUnasked(happened);
+        if (decision.Event is { } evt)
+            PersistWithoutReply(evt);
         else
             Log.Error(
                 "Payment exceeds its reservation: the channel reports that {0} cost {1}, but {2} was reserved: {3}",
@@ -156,16 +156,16 @@ internal sealed partial class SessionActor
 
     private void ReleaseRecovered(SessionEvents.AmountReserved reservation)
     {
-        var release = new SessionCommands.Release(_state!.Begun.Id, reservation.ReservationId, RecoveredStep(reservation, "nothing was paid"))
+        var release = new SessionCommands.Release(_state!.Begun.Id, reservation.ReservationId, CreateRecoveredStep(reservation, "nothing was paid"))
         {
             // An operation that needed no payment may have run before the crash.
             MayHaveRun = reservation.ChannelKey is null,
         };
-        if (SessionState.Decide(_state, release, _options.Guard, _time.GetUtcNow()).Event is { } happened)
-            PersistUnasked(happened);
+        if (SessionState.Decide(_state, release, _options.Guard, _time.GetUtcNow()).Event is { } evt)
+            PersistWithoutReply(evt);
     }
 
-    private TraceStep RecoveredStep(SessionEvents.AmountReserved reservation, string outcome) =>
+    private TraceStep CreateRecoveredStep(SessionEvents.AmountReserved reservation, string outcome) =>
         new(
             0,
             IsPayment(reservation) ? StepKinds.Payment : StepKinds.Tool,
@@ -179,7 +179,7 @@ internal sealed partial class SessionActor
             null
         );
 
-    private sealed record AskGateway : INotInfluenceReceiveTimeout;
+    private sealed record PollGateway : INotInfluenceReceiveTimeout;
 
-    private sealed record AskChannel(string ReservationId, TimeSpan NextDelay) : INotInfluenceReceiveTimeout;
+    private sealed record PollPayment(string ReservationId, TimeSpan NextDelay) : INotInfluenceReceiveTimeout;
 }

@@ -24,7 +24,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     /// <summary>The prefix of a session's persistence id.</summary>
     public const string Prefix = "session-";
 
-    private static readonly TimeSpan UnbegunLifetime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan UnstartedTimeout = TimeSpan.FromSeconds(5);
 
     // Longer than any call can run. If the payee is still unreachable by then, it is queried the next time the session is loaded.
     private static readonly TimeSpan RefundTimeout = TimeSpan.FromHours(1);
@@ -32,43 +32,43 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private readonly SessionOptions _options;
     private readonly TimeProvider _time;
     private readonly IReadOnlyActorRegistry _registry;
-    private readonly List<(IActorRef ReplyTo, SessionCommands.LookUpIdempotencyKey Recall)> _waiting = [];
+    private readonly List<(IActorRef ReplyTo, SessionCommands.LookUpIdempotencyKey Recall)> _pendingRecalls = [];
 
     // A snapshot contains the whole trace, so the next snapshot waits for as many events as the trace has steps.
-    private readonly SnapshotPolicy _pace;
+    private readonly SnapshotPolicy _snapshotSchedule;
 
     // Reservations of free operations, by id. Each is persisted together with its completion event, so a free call needs one commit instead of two.
-    private readonly Dictionary<string, SessionEvents.AmountReserved> _unwritten = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SessionEvents.AmountReserved> _deferredReservations = new(StringComparer.Ordinal);
     private SessionState? _state;
 
     public SessionActor(string id, SessionOptions options, TimeProvider time, IReadOnlyActorRegistry registry)
-        : base(JournalOf(id), Journals.Default)
+        : base(GetPersistenceId(id), Journals.Default)
     {
         _options = options;
         _time = time;
         _registry = registry;
-        _pace = new SnapshotPolicy(options.SnapshotEvery);
+        _snapshotSchedule = new SnapshotPolicy(options.MinEventsPerSnapshot);
 
         Recover<SnapshotOffer>(offer => _state = (SessionState)offer.Snapshot);
-        Recover<ISessionEvent>(happened =>
+        Recover<ISessionEvent>(evt =>
         {
-            _state = SessionState.Apply(_state, happened);
-            _pace.RecordEvent(1);
+            _state = SessionState.Apply(_state, evt);
+            _snapshotSchedule.RecordEvent(1);
         });
         Recover<RecoveryCompleted>(_ => ResolveOpenReservations());
 
         Command<ISessionMessage>(OnCommand);
-        Command<AskChannel>(OnAskChannel);
+        Command<PollPayment>(OnPollPayment);
         Command<PaymentStatus>(OnPaymentStatus);
         Command<Refusal>(refusal => Log.Warning("Payment status query to a payer channel failed: {0} {1}", refusal.Code, refusal.Message));
-        Command<ReceiveTimeout>(_ => PassivateWhenNothingIsOpen());
-        Command<AskGateway>(_ => AskAfterMovedCalls());
+        Command<ReceiveTimeout>(_ => PassivateIfIdle());
+        Command<PollGateway>(_ => PollRecoveredCalls());
         Command<CallsEnded>(OnCallsEnded);
-        Command<StopEntity>(_ => HandOver());
+        Command<StopEntity>(_ => HandOffWaitersAndStop());
     }
 
     /// <summary>Returns the persistence id of a session.</summary>
-    public static string JournalOf(string id) => Prefix + id;
+    public static string GetPersistenceId(string id) => Prefix + id;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -81,7 +81,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     protected override void PreStart()
     {
         base.PreStart();
-        SetReceiveTimeout(UnbegunLifetime);
+        SetReceiveTimeout(UnstartedTimeout);
     }
 
     private void OnCommand(ISessionMessage command)
@@ -99,113 +99,113 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             return;
         }
 
-        if (command is SessionCommands.CheckRefund heard)
+        if (command is SessionCommands.CheckRefund checkRefund)
         {
             // An open reservation without a timer belongs to a call that is still running in this process.
-            if (_state?.Refundable.ContainsKey(heard.ReservationId) == true || Timers.IsTimerActive(heard.ReservationId))
-                Self.Tell(new AskChannel(heard.ReservationId, _options.FirstResolveDelay));
+            if (_state?.Refundable.ContainsKey(checkRefund.ReservationId) == true || Timers.IsTimerActive(checkRefund.ReservationId))
+                Self.Tell(new PollPayment(checkRefund.ReservationId, _options.InitialResolveDelay));
             return;
         }
 
         if (command is SessionCommands.Resolve resolve && _state is not null)
-            Self.Tell(new AskChannel(resolve.ReservationId, _options.FirstResolveDelay));
+            Self.Tell(new PollPayment(resolve.ReservationId, _options.InitialResolveDelay));
 
         var decision = SessionState.Decide(_state, command, _options.Guard, now);
         if (decision.Refusal is { } refusal)
             Sender.Tell(refusal);
         else if (decision.Event is SessionEvents.AmountReserved { Amount.IsZero: true, ChannelKey: null, IdempotencyKey: null } free)
         {
-            _unwritten.Add(free.ReservationId, free);
+            _deferredReservations.Add(free.ReservationId, free);
             _state = SessionState.Apply(_state, free);
-            Sender.Tell(Reply(_state, command));
+            Sender.Tell(CreateReply(_state, command));
         }
-        else if (decision.Event is { } happened)
-            PersistEvent(Sender, happened, state =>
+        else if (decision.Event is { } evt)
+            PersistEvent(Sender, evt, state =>
             {
-                Sender.Tell(happened is SessionEvents.Committed ? state.View(withTrace: false) with { Trace = [state.Trace[^1]] } : Reply(state, command));
-                if (happened is SessionEvents.Committed { MayBeRefunded: true } paid)
-                    Self.Tell(new AskChannel(paid.ReservationId, _options.FirstResolveDelay));
+                Sender.Tell(evt is SessionEvents.Committed ? state.View(withTrace: false) with { Trace = [state.Trace[^1]] } : CreateReply(state, command));
+                if (evt is SessionEvents.Committed { MayBeRefunded: true } paid)
+                    Self.Tell(new PollPayment(paid.ReservationId, _options.InitialResolveDelay));
             });
         else
-            Sender.Tell(Reply(_state!, command));
+            Sender.Tell(CreateReply(_state!, command));
     }
 
-    private void PersistEvent(IActorRef replyTo, ISessionEvent happened, Action<SessionState> then)
+    private void PersistEvent(IActorRef replyTo, ISessionEvent evt, Action<SessionState> onPersisted)
     {
-        var ended = (happened as SessionEvents.Committed)?.ReservationId ?? (happened as SessionEvents.Released)?.ReservationId ?? "";
-        ISessionEvent[] events = _unwritten.TryGetValue(ended, out var reserved) ? [reserved, happened] : [happened];
-        PersistAllFor(replyTo, events, OnWritten, () =>
+        var ended = (evt as SessionEvents.Committed)?.ReservationId ?? (evt as SessionEvents.Released)?.ReservationId ?? "";
+        ISessionEvent[] events = _deferredReservations.TryGetValue(ended, out var reserved) ? [reserved, evt] : [evt];
+        PersistAllFor(replyTo, events, OnPersisted, () =>
         {
-            then(_state!);
-            if (happened is SessionEvents.Committed or SessionEvents.Released)
+            onPersisted(_state!);
+            if (evt is SessionEvents.Committed or SessionEvents.Released)
             {
-                AnswerWaiting();
+                ReplyToPendingRecalls();
                 Context.System.Report(new SessionStepDone(_state!.Begun.Id, _state.Trace[^1] with { Input = null, Output = null }));
             }
 
             // Ended sessions are rarely read, and an agent that begins thousands would otherwise keep them all in memory.
-            if (happened is SessionEvents.Ended)
-                PassivateWhenNothingIsOpen();
-            else if (_pace.IsDue(_state!.Trace.Count))
-                Snapshot();
+            if (evt is SessionEvents.Ended)
+                PassivateIfIdle();
+            else if (_snapshotSchedule.IsDue(_state!.Trace.Count))
+                TakeSnapshot();
         });
     }
 
-    private void OnWritten(ISessionEvent written)
+    private void OnPersisted(ISessionEvent written)
     {
-        _pace.RecordEvent(1);
-        if (written is SessionEvents.AmountReserved reserved && _unwritten.Remove(reserved.ReservationId))
+        _snapshotSchedule.RecordEvent(1);
+        if (written is SessionEvents.AmountReserved reserved && _deferredReservations.Remove(reserved.ReservationId))
             return;
         _state = SessionState.Apply(_state, written);
         if (LastSequenceNr == 1)
-            SetReceiveTimeout(_options.IdleAfter);
-        if (written is SessionEvents.AmountReserved made)
-            WatchPayment(made);
+            SetReceiveTimeout(_options.IdleTimeout);
+        if (written is SessionEvents.AmountReserved reservation)
+            WatchPayment(reservation);
         if (written is SessionEvents.Committed { Step.Cost.IsZero: false } committed)
             Context.System.Report(new MoneySpent(committed.Step.Cost));
     }
 
     /// <summary>Saves a snapshot. The snapshot contains all reservations, so deferred reservations are persisted to the journal first.</summary>
-    private void Snapshot()
+    private void TakeSnapshot()
     {
-        if (_unwritten.Count == 0)
+        if (_deferredReservations.Count == 0)
             SaveSnapshot(_state);
         else
-            PersistAllFor(ActorRefs.Nobody, _unwritten.Values.ToArray<ISessionEvent>(), OnWritten, () => SaveSnapshot(_state));
+            PersistAllFor(ActorRefs.Nobody, _deferredReservations.Values.ToArray<ISessionEvent>(), OnPersisted, () => SaveSnapshot(_state));
     }
 
     private void Recall(SessionCommands.LookUpIdempotencyKey recall)
     {
-        if (_state!.Find(recall) is { } answer)
+        if (_state!.GetRecallReply(recall) is { } reply)
         {
-            Sender.Tell(answer);
+            Sender.Tell(reply);
             return;
         }
 
         // Drop the oldest waiter, which is the most likely to have timed out.
-        if (_waiting.Count == SessionLimits.Waiting)
+        if (_pendingRecalls.Count == SessionLimits.MaxWaiters)
         {
-            _waiting[0]
-                .ReplyTo.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many callers are waiting for operations of this session; the maximum is {SessionLimits.Waiting}. Retry later."));
-            _waiting.RemoveAt(0);
+            _pendingRecalls[0]
+                .ReplyTo.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many callers are waiting for operations of this session; the maximum is {SessionLimits.MaxWaiters}. Retry later."));
+            _pendingRecalls.RemoveAt(0);
         }
 
-        _waiting.Add((Sender, recall));
+        _pendingRecalls.Add((Sender, recall));
     }
 
-    private void AnswerWaiting() =>
-        _waiting.RemoveAll(waiting =>
+    private void ReplyToPendingRecalls() =>
+        _pendingRecalls.RemoveAll(waiting =>
         {
-            var answer = _state!.Find(waiting.Recall);
-            if (answer is not null)
-                waiting.ReplyTo.Tell(answer);
-            return answer is not null;
+            var reply = _state!.GetRecallReply(waiting.Recall);
+            if (reply is not null)
+                waiting.ReplyTo.Tell(reply);
+            return reply is not null;
         });
 
     /// <summary>Persists an event that no caller is waiting for, such as a completion after a crash.</summary>
-    private void PersistUnasked(ISessionEvent happened) => PersistEvent(ActorRefs.Nobody, happened, _ => { });
+    private void PersistWithoutReply(ISessionEvent evt) => PersistEvent(ActorRefs.Nobody, evt, _ => { });
 
-    private static object Reply(SessionState state, ISessionMessage command) =>
+    private static object CreateReply(SessionState state, ISessionMessage command) =>
         command switch
         {
             SessionCommands.Reserve reserve => new Reserved(reserve.SessionId, reserve.ReservationId, reserve.Amount, state.Remaining),
@@ -213,7 +213,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             _ => state.View(withTrace: false),
         };
 
-    private void PassivateWhenNothingIsOpen()
+    private void PassivateIfIdle()
     {
         if (
             _state is null

@@ -74,7 +74,7 @@ internal static class SessionJournal
             message.HasAgentId ? message.AgentId : null,
             ToRecord(message.Max),
             message.HasContext ? message.Context : null,
-            Time(message.AtTicks)
+            FromTicks(message.AtTicks)
         );
 
     private static AmountReservedV1 ToMessage(SessionEvents.AmountReserved record)
@@ -102,7 +102,7 @@ internal static class SessionJournal
             message.Operation,
             message.HasChannelKey ? message.ChannelKey : null,
             message.HasInputHash ? message.InputHash : null,
-            Time(message.AtTicks)
+            FromTicks(message.AtTicks)
         )
         {
             IdempotencyKey = message.HasIdempotencyKey ? message.IdempotencyKey : null,
@@ -121,7 +121,7 @@ internal static class SessionJournal
         return message;
     }
 
-    private static KeyedOperationV1 ToMessage(KeyedOperation record)
+    private static KeyedOperationV1 ToMessage(IdempotentOperation record)
     {
         var message = new KeyedOperationV1 { Reserved = ToMessage(record.Reserved) };
         if (record.Step is { } step)
@@ -131,7 +131,7 @@ internal static class SessionJournal
         return message;
     }
 
-    private static KeyedOperation ToRecord(KeyedOperationV1 message) =>
+    private static IdempotentOperation ToRecord(KeyedOperationV1 message) =>
         new(ToRecord(message.Reserved), message.HasStep ? message.Step : null, message.HasAnswer ? KeptAnswer.Parser.ParseFrom(message.Answer) : null);
 
     private static SessionEndedV1 ToMessage(SessionEvents.Ended record)
@@ -142,7 +142,7 @@ internal static class SessionJournal
         return message;
     }
 
-    private static SessionEvents.Ended ToRecord(SessionEndedV1 message) => new(message.HasResult ? message.Result : null, Time(message.AtTicks));
+    private static SessionEvents.Ended ToRecord(SessionEndedV1 message) => new(message.HasResult ? message.Result : null, FromTicks(message.AtTicks));
 
     private static TraceStepV1 ToMessage(TraceStep step)
     {
@@ -169,7 +169,7 @@ internal static class SessionJournal
             index,
             message.Kind,
             message.Name,
-            Time(message.StartedTicks),
+            FromTicks(message.StartedTicks),
             TimeSpan.FromTicks(message.DurationTicks),
             ToRecord(message.Cost),
             message.Ok,
@@ -207,7 +207,7 @@ internal static class SessionJournal
                         Step = r.Value.Step,
                     }),
             },
-            Keyed = { state.Keyed.OrderBy(keyed => keyed.Key, StringComparer.Ordinal).Select(keyed => ToMessage(keyed.Value)) },
+            Keyed = { state.IdempotentOperations.OrderBy(keyed => keyed.Key, StringComparer.Ordinal).Select(keyed => ToMessage(keyed.Value)) },
         };
     }
 
@@ -216,30 +216,30 @@ internal static class SessionJournal
         var begun = ToRecord(message.Begun);
         var open = message.Open.Select(ToRecord).ToImmutableDictionary(reservation => reservation.ReservationId);
         var trace = message.Trace.Select(ToRecord).ToImmutableList();
-        var nothing = Amount.Zero(begun.Max.Currency);
+        var zero = Amount.Zero(begun.Max.Currency);
         return new SessionState
         {
             Begun = begun,
             Ended = message.Ended is null ? null : ToRecord(message.Ended),
-            Spent = trace.Aggregate(nothing, (sum, step) => sum + step.Cost),
-            Reserved = open.Values.Aggregate(nothing, (sum, reservation) => sum + reservation.Amount),
+            Spent = trace.Aggregate(zero, (sum, step) => sum + step.Cost),
+            Reserved = open.Values.Aggregate(zero, (sum, reservation) => sum + reservation.Amount),
             Open = open,
             Completed = [.. message.Completed],
             Trace = trace,
-            TraceTextBytes = trace.Sum(SessionLimits.TextBytes),
+            TraceTextBytes = trace.Sum(SessionLimits.GetTextBytes),
             Guard = new SessionRateLimitState(
-                Time(message.Guard.WindowStartTicks),
+                FromTicks(message.Guard.WindowStartTicks),
                 message.Guard.WindowCount,
                 message.Guard.HasFailedCall ? message.Guard.FailedCall : null,
                 message.Guard.Failures
             ),
             Refundable = message.Refundable.ToImmutableDictionary(r => r.ReservationId, r => (r.ChannelKey, r.Step), StringComparer.Ordinal),
-        }.WithKeyed([.. message.Keyed.Select(ToRecord)]);
+        }.WithIdempotentOperations([.. message.Keyed.Select(ToRecord)]);
     }
 
     private static MoneyV1 ToMessage(Amount amount) => new() { Micro = amount.MicroUnits, Currency = amount.Currency.Code };
 
     private static Amount ToRecord(MoneyV1 message) => new(message.Micro, Currency.Parse(message.Currency));
 
-    private static DateTimeOffset Time(long ticks) => new(ticks, TimeSpan.Zero);
+    private static DateTimeOffset FromTicks(long ticks) => new(ticks, TimeSpan.Zero);
 }

@@ -7,87 +7,87 @@ namespace Hyperspace.Actors.State;
 internal static class SessionLimits
 {
     /// <summary>The maximum length, in characters, of an operation name or of a session, agent, reservation or channel id.</summary>
-    public const int NameCharacters = 256;
+    public const int MaxNameLength = 256;
 
     /// <summary>The maximum size of a session's context and of its result, in bytes.</summary>
-    public const int ContextBytes = 64 * 1024;
+    public const int MaxContextBytes = 64 * 1024;
 
     /// <summary>The maximum number of steps in a trace.</summary>
-    public const int Steps = 10_000;
+    public const int MaxSteps = 10_000;
 
     /// <summary>The maximum number of reservations that can be open at the same time.</summary>
-    public const int OpenReservations = 1024;
+    public const int MaxOpenReservations = 1024;
 
     /// <summary>The maximum number of bytes that a trace stores for one input or output.</summary>
-    public const int StepTextBytes = 16 * 1024;
+    public const int MaxStepTextBytes = 16 * 1024;
 
     /// <summary>The maximum number of bytes that a trace stores for one error.</summary>
-    public const int ErrorBytes = 2 * 1024;
+    public const int MaxErrorBytes = 2 * 1024;
 
     /// <summary>
     /// The maximum total size of the inputs and outputs in a trace, in bytes. This limit keeps a complete session view within one inter-process frame.
     /// </summary>
-    public const int TraceTextBytes = 4 * 1024 * 1024;
+    public const int MaxTraceTextBytes = 4 * 1024 * 1024;
 
     /// <summary>The maximum size of one result that is cached for idempotent retries, in bytes.</summary>
-    public const int AnswerBytes = 256 * 1024;
+    public const int MaxCachedResultBytes = 256 * 1024;
 
     /// <summary>The maximum total size of a session's cached results, in bytes. The oldest results are evicted first.</summary>
-    public const int AnswersBytes = 2 * 1024 * 1024;
+    public const int MaxResultCacheBytes = 2 * 1024 * 1024;
 
     /// <summary>The maximum number of callers that can wait for in-flight operations at the same time.</summary>
-    public const int Waiting = 1024;
+    public const int MaxWaiters = 1024;
 
-    /// <summary>The placeholder that replaces an input or output once the trace has reached <see cref="TraceTextBytes"/>.</summary>
-    public const string LeftOut = "[left out: the session's trace is full]";
+    /// <summary>The placeholder that replaces an input or output once the trace has reached <see cref="MaxTraceTextBytes"/>.</summary>
+    public const string OmittedPlaceholder = "[left out: the session's trace is full]";
 
     /// <summary>
-    /// Truncates a step to the limits. If its input and output still exceed <paramref name="textLeft"/> bytes, both are replaced with a placeholder.
+    /// Truncates a step to the limits. If its input and output still exceed <paramref name="remainingTextBytes"/> bytes, both are replaced with a placeholder.
     /// </summary>
-    public static TraceStep Fit(TraceStep step, int textLeft)
+    public static TraceStep TruncateStep(TraceStep step, int remainingTextBytes)
     {
-        var fitted = step with
+        var truncated = step with
         {
             Index = 0,
-            Kind = Cut(step.Kind, NameCharacters)!,
-            Name = Cut(step.Name, NameCharacters)!,
-            Error = Cut(step.Error, ErrorBytes),
-            Input = Cut(step.Input, StepTextBytes),
-            Output = Cut(step.Output, StepTextBytes),
+            Kind = Truncate(step.Kind, MaxNameLength)!,
+            Name = Truncate(step.Name, MaxNameLength)!,
+            Error = Truncate(step.Error, MaxErrorBytes),
+            Input = Truncate(step.Input, MaxStepTextBytes),
+            Output = Truncate(step.Output, MaxStepTextBytes),
         };
-        return TextBytes(fitted) <= textLeft
-            ? fitted
-            : fitted with
+        return GetTextBytes(truncated) <= remainingTextBytes
+            ? truncated
+            : truncated with
             {
-                Input = fitted.Input is null ? null : LeftOut,
-                Output = fitted.Output is null ? null : LeftOut,
+                Input = truncated.Input is null ? null : OmittedPlaceholder,
+                Output = truncated.Output is null ? null : OmittedPlaceholder,
             };
     }
 
-    /// <summary>Returns the number of bytes that a step counts toward <see cref="TraceTextBytes"/>.</summary>
-    public static int TextBytes(TraceStep step) => BytesOf(step.Input) + BytesOf(step.Output);
+    /// <summary>Returns the number of bytes that a step counts toward <see cref="MaxTraceTextBytes"/>.</summary>
+    public static int GetTextBytes(TraceStep step) => GetByteCount(step.Input) + GetByteCount(step.Output);
 
-    /// <summary>Returns the UTF-8 size of a string, or 0 for null and for <see cref="LeftOut"/>.</summary>
-    public static int BytesOf(string? text) => text is null or LeftOut ? 0 : Encoding.UTF8.GetByteCount(text);
+    /// <summary>Returns the UTF-8 size of a string, or 0 for null and for <see cref="OmittedPlaceholder"/>.</summary>
+    public static int GetByteCount(string? text) => text is null or OmittedPlaceholder ? 0 : Encoding.UTF8.GetByteCount(text);
 
     /// <summary>
     /// Truncates <paramref name="text"/> to at most <paramref name="bytes"/> bytes at a character boundary and appends a marker with the number of bytes
     /// removed.
     /// </summary>
-    private static string? Cut(string? text, int bytes)
+    private static string? Truncate(string? text, int bytes)
     {
-        if (text is null || BytesOf(text) is var all && all <= bytes)
+        if (text is null || GetByteCount(text) is var totalBytes && totalBytes <= bytes)
             return text;
-        const int mark = 48;
-        var (kept, used) = (0, 0);
+        const int markerBytes = 48;
+        var (keptChars, used) = (0, 0);
         foreach (var rune in text.EnumerateRunes())
         {
-            if (used + rune.Utf8SequenceLength > bytes - mark)
+            if (used + rune.Utf8SequenceLength > bytes - markerBytes)
                 break;
             used += rune.Utf8SequenceLength;
-            kept += rune.Utf16SequenceLength;
+            keptChars += rune.Utf16SequenceLength;
         }
 
-        return $"{text.AsSpan(0, kept)}… [truncated: {all - used} of {all} bytes]";
+        return $"{text.AsSpan(0, keptChars)}… [truncated: {totalBytes - used} of {totalBytes} bytes]";
     }
 }

@@ -11,7 +11,7 @@ public static class SessionList
     /// <summary>Returns the ids of the most recent sessions, newest first.</summary>
     /// <param name="options">The peer's options.</param>
     /// <param name="limit">The maximum number of sessions to return.</param>
-    public static IReadOnlyList<SessionId> Newest(PeerOptions options, int limit)
+    public static IReadOnlyList<SessionId> GetNewest(PeerOptions options, int limit)
     {
         using var journal = JournalAccess.OpenReader(options, Journals.Default);
         return [.. journal.GetNewestPersistenceIds(SessionActor.Prefix, limit).Select(id => new SessionId(id[SessionActor.Prefix.Length..]))];

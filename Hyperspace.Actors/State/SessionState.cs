@@ -11,11 +11,11 @@ namespace Hyperspace.Actors.State;
 /// <summary>The outcome of a session command: an event to persist, a refusal, or neither if the command changes nothing.</summary>
 internal readonly record struct SessionDecision(ISessionEvent? Event, Refusal? Refusal)
 {
-    public static readonly SessionDecision Nothing;
+    public static readonly SessionDecision NoChange;
 
     public static implicit operator SessionDecision(Refusal refusal) => new(null, refusal);
 
-    public static SessionDecision Of(ISessionEvent happened) => new(happened, null);
+    public static SessionDecision FromEvent(ISessionEvent evt) => new(evt, null);
 }
 
 /// <summary>
@@ -67,17 +67,17 @@ internal sealed partial record SessionState
             (null, SessionCommands.Begin begin) => DecideFirstBegin(begin, now),
             (null, _) => new Refusal(ErrorCodes.SessionNotFound, $"Session '{command.SessionId}' was not found on this peer. Begin a session first."),
             (_, SessionCommands.Begin begin) => state.DecideRepeatedBegin(begin),
-            (_, SessionCommands.Reserve reserve) => state.DecideReserve(reserve with { Amount = state.Own(reserve.Amount) }, policy, now),
-            (_, SessionCommands.Commit commit) => state.DecideCommit(commit with { Cost = state.Own(commit.Cost) }),
+            (_, SessionCommands.Reserve reserve) => state.DecideReserve(reserve with { Amount = state.NormalizeCurrency(reserve.Amount) }, policy, now),
+            (_, SessionCommands.Commit commit) => state.DecideCommit(commit with { Cost = state.NormalizeCurrency(commit.Cost) }),
             (_, SessionCommands.Release release) => state.DecideRelease(release),
             (_, SessionCommands.RestoreResult restore) => state.DecideRestore(restore),
             (_, SessionCommands.End end) => state.DecideEnd(end, now),
-            _ => SessionDecision.Nothing,
+            _ => SessionDecision.NoChange,
         };
 
     /// <summary>Returns the state after applying an event.</summary>
-    public static SessionState Apply(SessionState? state, ISessionEvent happened) =>
-        (state, happened) switch
+    public static SessionState Apply(SessionState? state, ISessionEvent evt) =>
+        (state, evt) switch
         {
             (null, SessionEvents.Begun begun) => new SessionState
             {
@@ -85,34 +85,34 @@ internal sealed partial record SessionState
                 Spent = Amount.Zero(begun.Max.Currency),
                 Reserved = Amount.Zero(begun.Max.Currency),
             },
-            (null, _) => throw new InvalidOperationException($"Invalid session journal: unexpected first event {happened.GetType().Name}."),
+            (null, _) => throw new InvalidOperationException($"Invalid session journal: unexpected first event {evt.GetType().Name}."),
             (_, SessionEvents.AmountReserved reserved) => state with
             {
                 Reserved = state.Reserved + reserved.Amount,
                 Open = state.Open.Add(reserved.ReservationId, reserved),
-                Keyed = reserved.IdempotencyKey is { } key ? state.Keyed.Add(key, new KeyedOperation(reserved)) : state.Keyed,
+                IdempotentOperations = reserved.IdempotencyKey is { } key ? state.IdempotentOperations.Add(key, new IdempotentOperation(reserved)) : state.IdempotentOperations,
                 Guard = state.Guard.RecordStart(reserved.At),
             },
             (_, SessionEvents.Committed { MayBeRefunded: true } committed) when state.Open[committed.ReservationId].ChannelKey is { } channel => state.Complete(
                 committed.ReservationId,
                 committed.Step,
-                isTaken: true,
+                keepKey: true,
                 committed.Answer
             ) with
             {
                 Refundable = state.Refundable.Add(committed.ReservationId, (channel, state.Trace.Count)),
             },
-            (_, SessionEvents.Committed committed) => state.Complete(committed.ReservationId, committed.Step, isTaken: true, committed.Answer),
+            (_, SessionEvents.Committed committed) => state.Complete(committed.ReservationId, committed.Step, keepKey: true, committed.Answer),
             (_, SessionEvents.Refunded refunded) => state.Refund(refunded),
-            (_, SessionEvents.Released released) => state.Complete(released.ReservationId, released.Step, released.MayHaveRun, answer: null),
+            (_, SessionEvents.Released released) => state.Complete(released.ReservationId, released.Step, released.MayHaveRun, result: null),
             (_, SessionEvents.Restored restored) => state.Restore(restored),
             (_, SessionEvents.Ended ended) => state with { Ended = ended },
-            _ => throw new InvalidOperationException($"Invalid session journal: duplicate {happened.GetType().Name} event."),
+            _ => throw new InvalidOperationException($"Invalid session journal: duplicate {evt.GetType().Name} event."),
         };
 
     /// <summary>Returns the guard's verdict for a <see cref="SessionCommands.Check"/> command.</summary>
     public GuardVerdict Check(SessionCommands.Check check, GuardPolicy policy, DateTimeOffset now) =>
-        WhyNot(check.Operation, Own(check.EstimatedCost), null, policy, now) is { } refusal
+        ValidateOperation(check.Operation, NormalizeCurrency(check.EstimatedCost), null, policy, now) is { } refusal
             ? new GuardVerdict(false, refusal.Code, refusal.Message, Remaining)
             : new GuardVerdict(true, null, null, Remaining);
 
@@ -144,63 +144,63 @@ internal sealed partial record SessionState
 
     private static SessionDecision DecideFirstBegin(SessionCommands.Begin begin, DateTimeOffset now)
     {
-        if (begin.SessionId.Value.Length is 0 or > SessionLimits.NameCharacters || begin.AgentId?.Length > SessionLimits.NameCharacters)
-            return new Refusal(ErrorCodes.InvalidParams, $"Invalid id: a session id must have 1 to {SessionLimits.NameCharacters} characters, and an agent id at most "
-                + $"{SessionLimits.NameCharacters}.");
+        if (begin.SessionId.Value.Length is 0 or > SessionLimits.MaxNameLength || begin.AgentId?.Length > SessionLimits.MaxNameLength)
+            return new Refusal(ErrorCodes.InvalidParams, $"Invalid id: a session id must have 1 to {SessionLimits.MaxNameLength} characters, and an agent id at most "
+                + $"{SessionLimits.MaxNameLength}.");
         if (begin.Max.MicroUnits > Amount.MaxMicroUnits)
             return new Refusal(ErrorCodes.InvalidAmount, $"The budget exceeds the maximum amount of {Amount.MaxMicroUnits} micro-units. Use a smaller budget.");
-        return SessionLimits.BytesOf(begin.Context) > SessionLimits.ContextBytes
+        return SessionLimits.GetByteCount(begin.Context) > SessionLimits.MaxContextBytes
             ? new Refusal(
                 ErrorCodes.TooLarge,
-                $"The context exceeds {SessionLimits.ContextBytes} bytes. Store large data elsewhere and reference it in the context."
+                $"The context exceeds {SessionLimits.MaxContextBytes} bytes. Store large data elsewhere and reference it in the context."
             )
-            : SessionDecision.Of(new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now));
+            : SessionDecision.FromEvent(new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now));
     }
 
     private SessionDecision DecideRepeatedBegin(SessionCommands.Begin begin) =>
         (begin.AgentId, begin.Max, begin.Context) == (Begun.AgentId, Begun.Max, Begun.Context)
-            ? SessionDecision.Nothing
+            ? SessionDecision.NoChange
             : new Refusal(ErrorCodes.Conflict, $"Session '{begin.SessionId}' already exists with a different agent, budget or context. Use another id.");
 
     // A zero amount is valid against a budget in any currency.
-    private Amount Own(Amount amount) => amount.IsZero ? Amount.Zero(Begun.Max.Currency) : amount;
+    private Amount NormalizeCurrency(Amount amount) => amount.IsZero ? Amount.Zero(Begun.Max.Currency) : amount;
 
     private SessionDecision DecideReserve(SessionCommands.Reserve reserve, GuardPolicy policy, DateTimeOffset now)
     {
         if (Open.TryGetValue(reserve.ReservationId, out var open))
         {
             return (open.Amount, open.Operation, open.ChannelKey) == (reserve.Amount, reserve.Operation, reserve.ChannelKey)
-                ? SessionDecision.Nothing
+                ? SessionDecision.NoChange
                 : new Refusal(ErrorCodes.Conflict, $"Reservation '{reserve.ReservationId}' is already open with a different amount, operation or channel. Use another id.");
         }
 
         if (Completed.Contains(reserve.ReservationId))
             return new Refusal(ErrorCodes.Conflict, $"Reservation '{reserve.ReservationId}' is already completed. Use another id.");
-        if (reserve.IdempotencyKey is { } key && Keyed.ContainsKey(key))
+        if (reserve.IdempotencyKey is { } key && IdempotentOperations.ContainsKey(key))
             return new Refusal(ErrorCodes.Conflict, $"Idempotency key '{key}' is already in use in this session. Recall that operation, or use a new key.");
-        if (WhyNot(reserve.Operation, reserve.Amount, reserve.InputHash, policy, now) is { } refusal)
+        if (ValidateOperation(reserve.Operation, reserve.Amount, reserve.InputHash, policy, now) is { } refusal)
             return refusal;
         if (
-            IsBadName(reserve.ReservationId)
-            || IsBadName(reserve.Operation)
-            || IsBadName(reserve.IdempotencyKey ?? "none")
-            || reserve.ChannelKey?.Length > SessionLimits.NameCharacters
-            || reserve.InputHash?.Length > SessionLimits.NameCharacters
+            IsInvalidName(reserve.ReservationId)
+            || IsInvalidName(reserve.Operation)
+            || IsInvalidName(reserve.IdempotencyKey ?? "none")
+            || reserve.ChannelKey?.Length > SessionLimits.MaxNameLength
+            || reserve.InputHash?.Length > SessionLimits.MaxNameLength
         )
         {
             return new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid reservation: the id, operation and idempotency key must have 1 to {SessionLimits.NameCharacters} characters, and the "
-                    + $"channel and input hash at most {SessionLimits.NameCharacters}."
+                $"Invalid reservation: the id, operation and idempotency key must have 1 to {SessionLimits.MaxNameLength} characters, and the "
+                    + $"channel and input hash at most {SessionLimits.MaxNameLength}."
             );
         }
 
-        if (Open.Count + Trace.Count >= SessionLimits.Steps)
-            return new Refusal(ErrorCodes.TooLarge, $"The session has reached the maximum of {SessionLimits.Steps} steps. Begin a new session.");
-        if (Open.Count >= SessionLimits.OpenReservations)
-            return new Refusal(ErrorCodes.RateLimited, $"The session has reached the maximum of {SessionLimits.OpenReservations} in-flight operations. Wait for some to complete.");
+        if (Open.Count + Trace.Count >= SessionLimits.MaxSteps)
+            return new Refusal(ErrorCodes.TooLarge, $"The session has reached the maximum of {SessionLimits.MaxSteps} steps. Begin a new session.");
+        if (Open.Count >= SessionLimits.MaxOpenReservations)
+            return new Refusal(ErrorCodes.RateLimited, $"The session has reached the maximum of {SessionLimits.MaxOpenReservations} in-flight operations. Wait for some to complete.");
         var (id, amount, operation) = (reserve.ReservationId, reserve.Amount, reserve.Operation);
-        return SessionDecision.Of(
+        return SessionDecision.FromEvent(
             new SessionEvents.AmountReserved(id, amount, operation, reserve.ChannelKey, reserve.InputHash, now) { IdempotencyKey = reserve.IdempotencyKey }
         );
     }
@@ -208,21 +208,21 @@ internal sealed partial record SessionState
     private SessionDecision DecideCommit(SessionCommands.Commit commit)
     {
         if (Completed.Contains(commit.ReservationId))
-            return SessionDecision.Nothing;
+            return SessionDecision.NoChange;
         if (!Open.TryGetValue(commit.ReservationId, out var open))
-            return NoReservation(commit.ReservationId);
+            return ReservationNotFound(commit.ReservationId);
         if (commit.Cost.Currency != open.Amount.Currency)
-            return OtherCurrency(commit.Cost);
+            return CurrencyMismatch(commit.Cost);
         return commit.Cost > open.Amount
             ? new Refusal(
                 ErrorCodes.BudgetExceeded,
                 $"The operation cost {commit.Cost}, but only {open.Amount} was reserved. Reserve the full price first."
             )
-            : SessionDecision.Of(
-                new SessionEvents.Committed(commit.ReservationId, Fit(commit.Step, commit.Cost))
+            : SessionDecision.FromEvent(
+                new SessionEvents.Committed(commit.ReservationId, ToTraceStep(commit.Step, commit.Cost))
                 {
                     MayBeRefunded = commit.MayBeRefunded && open.ChannelKey is not null,
-                    Answer = open.IdempotencyKey is null ? null : Fit(commit.Result),
+                    Answer = open.IdempotencyKey is null ? null : LimitResultSize(commit.Result),
                 }
             );
     }
@@ -230,35 +230,35 @@ internal sealed partial record SessionState
     private SessionDecision DecideRelease(SessionCommands.Release release)
     {
         if (Completed.Contains(release.ReservationId))
-            return SessionDecision.Nothing;
+            return SessionDecision.NoChange;
         return Open.TryGetValue(release.ReservationId, out var open)
-            ? SessionDecision.Of(
-                new SessionEvents.Released(release.ReservationId, Fit(release.Step, Amount.Zero(Begun.Max.Currency)))
+            ? SessionDecision.FromEvent(
+                new SessionEvents.Released(release.ReservationId, ToTraceStep(release.Step, Amount.Zero(Begun.Max.Currency)))
                 {
                     MayHaveRun = release.MayHaveRun && open.IdempotencyKey is not null,
                 }
             )
-            : NoReservation(release.ReservationId);
+            : ReservationNotFound(release.ReservationId);
     }
 
     private SessionDecision DecideEnd(SessionCommands.End end, DateTimeOffset now)
     {
         if (Ended is not null)
-            return SessionDecision.Nothing;
-        return SessionLimits.BytesOf(end.Result) > SessionLimits.ContextBytes
+            return SessionDecision.NoChange;
+        return SessionLimits.GetByteCount(end.Result) > SessionLimits.MaxContextBytes
             ? new Refusal(
                 ErrorCodes.TooLarge,
-                $"The result exceeds {SessionLimits.ContextBytes} bytes. Store large data elsewhere and reference it in the result."
+                $"The result exceeds {SessionLimits.MaxContextBytes} bytes. Store large data elsewhere and reference it in the result."
             )
-            : SessionDecision.Of(new SessionEvents.Ended(end.Result, now));
+            : SessionDecision.FromEvent(new SessionEvents.Ended(end.Result, now));
     }
 
-    private Refusal? WhyNot(string operation, Amount cost, string? inputHash, GuardPolicy policy, DateTimeOffset now)
+    private Refusal? ValidateOperation(string operation, Amount cost, string? inputHash, GuardPolicy policy, DateTimeOffset now)
     {
         if (Ended is not null)
             return new Refusal(ErrorCodes.SessionEnded, $"Session '{Begun.Id}' has ended. Begin a new session.");
         if (cost.Currency != Begun.Max.Currency)
-            return OtherCurrency(cost);
+            return CurrencyMismatch(cost);
         if (policy.Check(Guard, operation, inputHash, now) is { } refusal)
             return refusal;
         return cost > Remaining
@@ -270,7 +270,7 @@ internal sealed partial record SessionState
             : null;
     }
 
-    private SessionState Complete(string reservationId, TraceStep step, bool isTaken, KeptAnswer? answer)
+    private SessionState Complete(string reservationId, TraceStep step, bool keepKey, KeptAnswer? result)
     {
         var reservation = Open[reservationId];
         return (
@@ -281,10 +281,10 @@ internal sealed partial record SessionState
                 Open = Open.Remove(reservationId),
                 Completed = Completed.Add(reservationId),
                 Trace = Trace.Add(step with { Index = Trace.Count }),
-                TraceTextBytes = TraceTextBytes + SessionLimits.TextBytes(step),
+                TraceTextBytes = TraceTextBytes + SessionLimits.GetTextBytes(step),
                 Guard = Guard.RecordCompletion(reservation.Operation, reservation.InputHash, step),
             }
-        ).CompleteKey(reservation, isTaken, answer);
+        ).CompleteIdempotentOperation(reservation, keepKey, result);
     }
 
     private SessionState Refund(SessionEvents.Refunded refunded)
@@ -301,17 +301,17 @@ internal sealed partial record SessionState
         };
     }
 
-    private TraceStep Fit(TraceStep step, Amount cost) => SessionLimits.Fit(step, SessionLimits.TraceTextBytes - TraceTextBytes) with { Cost = cost };
+    private TraceStep ToTraceStep(TraceStep step, Amount cost) => SessionLimits.TruncateStep(step, SessionLimits.MaxTraceTextBytes - TraceTextBytes) with { Cost = cost };
 
-    private Refusal OtherCurrency(Amount amount) =>
+    private Refusal CurrencyMismatch(Amount amount) =>
         new(
             ErrorCodes.InvalidAmount,
             $"The session's budget is in {Begun.Max.Currency}, but the amount is in {amount.Currency}. "
                 + $"Use an operation that is priced in {Begun.Max.Currency}."
         );
 
-    private static Refusal NoReservation(string id) =>
+    private static Refusal ReservationNotFound(string id) =>
         new(ErrorCodes.Conflict, $"Reservation '{id}' was not found in this session. Reserve an amount before committing or releasing it.");
 
-    private static bool IsBadName(string name) => name.Length is 0 or > SessionLimits.NameCharacters;
+    private static bool IsInvalidName(string name) => name.Length is 0 or > SessionLimits.MaxNameLength;
 }

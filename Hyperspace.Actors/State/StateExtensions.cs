@@ -18,16 +18,16 @@ public sealed record SessionOptions
     /// The session idle timeout. A session that has no open reservation and receives no message for this long is passivated. The session does not end, and the
     /// next message reloads it.
     /// </summary>
-    public TimeSpan IdleAfter { get; init; } = TimeSpan.FromMinutes(2);
+    public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>The minimum number of events between two snapshots. Long sessions take snapshots less often.</summary>
-    public int SnapshotEvery { get; init; } = 250;
+    public int MinEventsPerSnapshot { get; init; } = 250;
 
     /// <summary>The initial delay before a payer channel is polled again for a payment with an unknown outcome. The delay doubles after each attempt.</summary>
-    public TimeSpan FirstResolveDelay { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan InitialResolveDelay { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The maximum delay between polls for a payment's outcome.</summary>
-    public TimeSpan LastResolveDelay { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan MaxResolveDelay { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// The time after its reservation at which an unfinished manual payment is polled. Applies only in a cluster. A payment takes this long only if its process
@@ -43,7 +43,7 @@ public static class StateExtensions
     public static SessionId NewSessionId(this ActorSystem system)
     {
         var id = new SessionId($"ses_{Guid.CreateVersion7():N}");
-        NewPersistenceIds.For(system).Add(SessionActor.JournalOf(id.Value));
+        NewPersistenceIds.For(system).Add(SessionActor.GetPersistenceId(id.Value));
         return id;
     }
 
@@ -58,9 +58,9 @@ public static class StateExtensions
                 "sessions",
                 (_, registry, services) =>
                 {
-                    var kept = options ?? new SessionOptions();
+                    var sessionOptions = options ?? new SessionOptions();
                     var time = services.GetService<TimeProvider>();
-                    return id => ActorProps.Create(() => new SessionActor(id, kept, time, registry));
+                    return id => ActorProps.Create(() => new SessionActor(id, sessionOptions, time, registry));
                 },
                 // Akka drops messages without an entity id, so the sender would never get a reply. Route them to a placeholder session that never begins and
                 // replies "not found".

@@ -72,7 +72,7 @@ public static class TasksExtensions
         var id = new TaskId($"task_{Guid.CreateVersion7():N}");
         var unwritten = NewPersistenceIds.For(system);
         unwritten.Add(TaskActor.JournalOf(id.Value));
-        unwritten.Add(SessionActor.JournalOf(TaskServices.SessionOf(id).Value));
+        unwritten.Add(SessionActor.GetPersistenceId(TaskServices.SessionOf(id).Value));
         return id;
     }
 

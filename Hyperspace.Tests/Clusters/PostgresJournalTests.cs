@@ -37,7 +37,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
             Assert.Equal(1_000_000UL, (await GetAsync(peer.Engine, id)).Budget.Max.MicroUnits);
         }
 
-        Assert.Equal([ids[2], ids[1]], SessionList.Newest(peer.Engine.Options, 2));
+        Assert.Equal([ids[2], ids[1]], SessionList.GetNewest(peer.Engine.Options, 2));
         Assert.Null(JournalAccess.GetWriteError(peer.Engine.Options, Journals.Payments));
     }
 

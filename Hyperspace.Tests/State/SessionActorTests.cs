@@ -72,7 +72,7 @@ public class SessionActorTests
     [Fact]
     public async Task Long_session_is_recovered_from_its_snapshot()
     {
-        await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(new SessionOptions { SnapshotEvery = 10 }));
+        await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(new SessionOptions { MinEventsPerSnapshot = 10 }));
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
         for (var i = 0; i < 12; i++)
         {
@@ -91,7 +91,7 @@ public class SessionActorTests
     [Fact]
     public async Task Snapshot_interval_grows_with_the_session_length()
     {
-        await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(new SessionOptions { SnapshotEvery = 7 }));
+        await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(new SessionOptions { MinEventsPerSnapshot = 7 }));
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
         for (var i = 0; i < 40; i++)
         {
@@ -110,7 +110,7 @@ public class SessionActorTests
     [Fact]
     public async Task Free_operation_is_persisted_when_it_ends_or_before_a_snapshot()
     {
-        await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(new SessionOptions { SnapshotEvery = 6 }));
+        await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(new SessionOptions { MinEventsPerSnapshot = 6 }));
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
         await Ask<Reserved>(engine, Reserve("open", 0));
         await Ask<Reserved>(engine, Reserve("r", 0));
@@ -137,7 +137,7 @@ public class SessionActorTests
         var asked = new ConcurrentQueue<string>();
         await using var engine = await EngineFixture.StartAsync(builder =>
             builder
-                .WithSessions(new SessionOptions { FirstResolveDelay = TimeSpan.FromMilliseconds(50), LastResolveDelay = TimeSpan.FromMilliseconds(100) })
+                .WithSessions(new SessionOptions { InitialResolveDelay = TimeSpan.FromMilliseconds(50), MaxResolveDelay = TimeSpan.FromMilliseconds(100) })
                 .WithActors(
                     (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new KnowingChannels(channels, asked))))
                 )
@@ -196,7 +196,7 @@ public class SessionActorTests
         var asked = new ConcurrentQueue<string>();
         await using var engine = await EngineFixture.StartAsync(builder =>
             builder
-                .WithSessions(new SessionOptions { FirstResolveDelay = TimeSpan.FromMilliseconds(20), LastResolveDelay = TimeSpan.FromMilliseconds(40) })
+                .WithSessions(new SessionOptions { InitialResolveDelay = TimeSpan.FromMilliseconds(20), MaxResolveDelay = TimeSpan.FromMilliseconds(40) })
                 .WithActors(
                     (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new KnowingChannels(channels, asked))))
                 )
@@ -224,7 +224,7 @@ public class SessionActorTests
         var asked = new ConcurrentQueue<string>();
         await using var engine = await EngineFixture.StartAsync(builder =>
             builder
-                .WithSessions(new SessionOptions { FirstResolveDelay = TimeSpan.FromHours(1), LastResolveDelay = TimeSpan.FromHours(1) })
+                .WithSessions(new SessionOptions { InitialResolveDelay = TimeSpan.FromHours(1), MaxResolveDelay = TimeSpan.FromHours(1) })
                 .WithActors(
                     (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new KnowingChannels(channels, asked))))
                 )
@@ -267,7 +267,7 @@ public class SessionActorTests
     public async Task Idle_session_is_passivated_only_when_it_has_no_open_reservation()
     {
         await using var engine = await EngineFixture.StartAsync(builder =>
-            builder.WithSessions(new SessionOptions { IdleAfter = TimeSpan.FromMilliseconds(150) })
+            builder.WithSessions(new SessionOptions { IdleTimeout = TimeSpan.FromMilliseconds(150) })
         );
         foreach (var id in new[] { "idle", "busy" })
         {

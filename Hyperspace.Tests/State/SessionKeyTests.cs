@@ -75,20 +75,20 @@ public class SessionKeyTests
             Do(i, text);
         }
 
-        Do(count, new string('x', SessionLimits.AnswerBytes + 1));
+        Do(count, new string('x', SessionLimits.MaxCachedResultBytes + 1));
         var answers = Enumerable.Range(0, count + 1).Select(i => Assert.IsType<IdempotencyLookupResult>(Recall(session.State!, $"k{i}", "a"))).ToList();
         var kept = answers.Where(a => a.Result!.Outcome is not null).ToList();
         Assert.All(answers, a => Assert.NotNull(a.ReservationId));
         Assert.Equal(answers.Skip(count - kept.Count).Take(kept.Count), kept);
-        Assert.InRange(session.State!.AnswerBytes, SessionLimits.AnswersBytes - (200 * 1024), SessionLimits.AnswersBytes);
-        Assert.Equal(session.State.AnswerBytes, Restored(session.State).AnswerBytes);
+        Assert.InRange(session.State!.CachedResultBytes, SessionLimits.MaxResultCacheBytes - (200 * 1024), SessionLimits.MaxResultCacheBytes);
+        Assert.Equal(session.State.CachedResultBytes, Restored(session.State).CachedResultBytes);
 
         // A state restored from a snapshot evicts the same result next.
         var (snapshot, written) = (Restored(session.State), session.Events.Count);
         Do(count + 1, text);
         var continued = session.Events.Skip(written).Aggregate(snapshot, SessionState.Apply);
         Assert.Null(Assert.IsType<IdempotencyLookupResult>(Recall(continued, $"k{count - kept.Count}", "a")).Result!.Outcome);
-        Assert.Equal(session.State.AnswerBytes, continued.AnswerBytes);
+        Assert.Equal(session.State.CachedResultBytes, continued.CachedResultBytes);
 
         // Restore is a no-op for a result that was received but was too large to store.
         Assert.Equal(default, session.Do(new SessionCommands.RestoreResult(Id, $"k{count}", Work(), Answer("again"))));
@@ -111,7 +111,7 @@ public class SessionKeyTests
         session.Do(new SessionCommands.RestoreResult(Id, "k", Work(), Answer("found")));
         Assert.Equal([(0, 7UL, true, null), (1, 1UL, true, null)], session.State!.Trace.Select(s => (s.Index, s.Cost.MicroUnits, s.Ok, s.Error)));
         Assert.Equal(Micro(8), session.State.Spent);
-        Assert.Equal(session.State.Trace.Sum(SessionLimits.TextBytes), session.State.TraceTextBytes);
+        Assert.Equal(session.State.Trace.Sum(SessionLimits.GetTextBytes), session.State.TraceTextBytes);
         Assert.Equal(new IdempotencyLookupResult(Id, "r", Micro(7), Micro(7), "channel", Answer("found")), Recall(session.State, "k", "a"));
     }
 
@@ -140,7 +140,7 @@ public class SessionKeyTests
         }
     }
 
-    private static object? Recall(SessionState state, string key, string operation) => state.Find(new SessionCommands.LookUpIdempotencyKey(Id, key, operation, "hash"));
+    private static object? Recall(SessionState state, string key, string operation) => state.GetRecallReply(new SessionCommands.LookUpIdempotencyKey(Id, key, operation, "hash"));
 
     private static KeptAnswer Answer(string content) =>
         new()

@@ -212,7 +212,7 @@ public class SessionStateTests
         session.Do(Reserve("r", 0));
         session.Do(new SessionCommands.Commit(Id, "r", Micro(0), Work() with { Input = string.Concat(Enumerable.Repeat("🙂", 10_000)), Output = "short" }));
         var step = session.State!.Trace[0];
-        Assert.InRange(SessionLimits.BytesOf(step.Input), 16_000, SessionLimits.StepTextBytes);
+        Assert.InRange(SessionLimits.GetByteCount(step.Input), 16_000, SessionLimits.MaxStepTextBytes);
         Assert.StartsWith("🙂🙂", step.Input, StringComparison.Ordinal);
         Assert.EndsWith("of 40000 bytes]", step.Input, StringComparison.Ordinal);
         Assert.DoesNotContain('\uFFFD', step.Input!);
@@ -227,25 +227,25 @@ public class SessionStateTests
         Assert.Equal(ErrorCodes.TooLarge, session.Do(new SessionCommands.End(Id, new string('x', 65_537))).Refusal?.Code);
         Assert.Equal(ErrorCodes.InvalidParams, session.Do(Reserve(new string('x', 257), 0)).Refusal?.Code);
 
-        var text = new string('x', SessionLimits.StepTextBytes);
-        for (var i = 0; i < SessionLimits.Steps - SessionLimits.OpenReservations; i++)
+        var text = new string('x', SessionLimits.MaxStepTextBytes);
+        for (var i = 0; i < SessionLimits.MaxSteps - SessionLimits.MaxOpenReservations; i++)
         {
             session.Do(Reserve($"r{i}", 0));
             Assert.Null(session.Do(new SessionCommands.Commit(Id, $"r{i}", Micro(0), Work() with { Output = text })).Refusal);
         }
 
-        Assert.InRange(session.State!.TraceTextBytes, SessionLimits.TraceTextBytes - SessionLimits.StepTextBytes, SessionLimits.TraceTextBytes);
-        Assert.Equal(SessionLimits.LeftOut, session.State.Trace[^1].Output);
-        for (var i = 0; i < SessionLimits.OpenReservations; i++)
+        Assert.InRange(session.State!.TraceTextBytes, SessionLimits.MaxTraceTextBytes - SessionLimits.MaxStepTextBytes, SessionLimits.MaxTraceTextBytes);
+        Assert.Equal(SessionLimits.OmittedPlaceholder, session.State.Trace[^1].Output);
+        for (var i = 0; i < SessionLimits.MaxOpenReservations; i++)
             Assert.Null(session.Do(Reserve($"open{i}", 0)).Refusal);
         Assert.Equal(ErrorCodes.TooLarge, session.Do(Reserve("one more", 0)).Refusal?.Code);
         Assert.Null(session.Do(new SessionCommands.Release(Id, "open0", Work())).Refusal);
         Assert.Equal(ErrorCodes.TooLarge, session.Do(Reserve("one more", 0)).Refusal?.Code);
         var snapshot = SessionJournal.Format.ToBytes(session.State);
-        Assert.InRange(snapshot.Length, SessionLimits.TraceTextBytes, Hyperspace.Actors.Cluster.Transport.ClusterLimits.MaxMessageBytes);
+        Assert.InRange(snapshot.Length, SessionLimits.MaxTraceTextBytes, Hyperspace.Actors.Cluster.Transport.ClusterLimits.MaxMessageBytes);
 
         var busy = Begun(100);
-        for (var i = 0; i < SessionLimits.OpenReservations; i++)
+        for (var i = 0; i < SessionLimits.MaxOpenReservations; i++)
             busy.Do(Reserve($"r{i}", 0));
         Assert.Equal(ErrorCodes.RateLimited, busy.Do(Reserve("one more", 0)).Refusal?.Code);
     }

@@ -32,7 +32,7 @@ internal static class StateMethods
             ApiMethod.Create(
                 async (Dto.StateList request, CancellationToken ct) =>
                 {
-                    var sessions = await Task.Run(() => SessionList.Newest(options, request.Limit), ct);
+                    var sessions = await Task.Run(() => SessionList.GetNewest(options, request.Limit), ct);
                     return (IReadOnlyList<Dto.ListedSession>)await Task.WhenAll(sessions.Select(async id => ToListedSession(await actors.GetSessionAsync(id.Value, ct))));
                 }
             ),

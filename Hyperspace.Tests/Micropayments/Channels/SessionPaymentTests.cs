@@ -155,7 +155,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
         return EngineFixture.StartAsync(
             builder =>
                 builder
-                    .WithSessions(new SessionOptions { FirstResolveDelay = first, LastResolveDelay = last })
+                    .WithSessions(new SessionOptions { InitialResolveDelay = first, MaxResolveDelay = last })
                     .WithMicropayments(
                         new PayerTimeouts
                         {

@@ -1,0 +1,126 @@
+using System.Collections.Immutable;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.State;
+
+/// <summary>An operation for which the caller supplied an idempotency key.</summary>
+/// <param name="Reserved">The operation's reservation.</param>
+/// <param name="Step">The operation's index in the trace, or null while it is in flight.</param>
+/// <param name="Answer">
+/// The cached result, or null if the operation is in flight or its result was lost. A result that was too large to cache has no outcome.
+/// </param>
+internal sealed record IdempotentOperation(SessionEvents.AmountReserved Reserved, int? Step = null, KeptAnswer? Answer = null);
+
+/// <content>Idempotency keys. Each key's operation runs once, and its result is stored for retries.</content>
+internal sealed partial record SessionState
+{
+    /// <summary>The operations that have an idempotency key, indexed by that key.</summary>
+    public ImmutableDictionary<string, IdempotentOperation> IdempotentOperations { get; private init; } =
+        ImmutableDictionary.Create<string, IdempotentOperation>(StringComparer.Ordinal);
+
+    /// <summary>The total size of the cached outcomes in <see cref="IdempotentOperations"/>, in bytes.</summary>
+    public int CachedResultBytes { get; private init; }
+
+    /// <summary>
+    /// The idempotency keys that have a cached outcome, ordered by step. The order makes eviction cheap, because in a long session every call evicts the oldest
+    /// outcome.
+    /// </summary>
+    private ImmutableSortedDictionary<int, string> CachedKeysByStep { get; init; } = ImmutableSortedDictionary<int, string>.Empty;
+
+    /// <summary>Returns the state with the idempotent operations loaded from a snapshot.</summary>
+    public SessionState WithIdempotentOperations(IReadOnlyList<IdempotentOperation> operations) =>
+        this with
+        {
+            IdempotentOperations = operations.ToImmutableDictionary(operation => operation.Reserved.IdempotencyKey!, StringComparer.Ordinal),
+            CachedResultBytes = operations.Sum(operation => GetResultBytes(operation.Answer)),
+            CachedKeysByStep = operations.Where(o => o.Answer?.Outcome is not null).ToImmutableSortedDictionary(o => o.Step!.Value, o => o.Reserved.IdempotencyKey!),
+        };
+
+    /// <summary>Returns the reply to a recall, or null if the recall must wait for an in-flight operation.</summary>
+    public object? GetRecallReply(SessionCommands.LookUpIdempotencyKey recall)
+    {
+        if (!IdempotentOperations.TryGetValue(recall.IdempotencyKey, out var known))
+        {
+            var zero = Amount.Zero(Begun.Max.Currency);
+            return new IdempotencyLookupResult(Begun.Id, null, zero, zero, null, null);
+        }
+
+        if ((known.Reserved.Operation, known.Reserved.InputHash) != (recall.Operation, recall.InputHash))
+        {
+            return new Refusal(
+                ErrorCodes.Conflict,
+                $"Idempotency key '{recall.IdempotencyKey}' was already used in this session with a different operation or input. Use a new key."
+            );
+        }
+
+        var reserved = known.Reserved;
+        return known.Step is { } step
+            ? new IdempotencyLookupResult(Begun.Id, reserved.ReservationId, reserved.Amount, Trace[step].Cost, reserved.ChannelKey, known.Answer)
+            : null;
+    }
+
+    private SessionDecision DecideRestore(SessionCommands.RestoreResult restore)
+    {
+        if (!IdempotentOperations.TryGetValue(restore.IdempotencyKey, out var known) || known.Step is not { } at)
+        {
+            return new Refusal(ErrorCodes.Conflict, $"The session has no completed operation with idempotency key '{restore.IdempotencyKey}'.");
+        }
+
+        if (known.Answer is not null)
+        {
+            return SessionDecision.NoChange;
+        }
+
+        var lost = Trace[at];
+        var step = SessionLimits.TruncateStep(restore.Step, SessionLimits.MaxTraceTextBytes - TraceTextBytes + SessionLimits.GetTextBytes(lost)) with { Cost = lost.Cost };
+        return SessionDecision.FromEvent(new SessionEvents.Restored(restore.IdempotencyKey, step, LimitResultSize(restore.Result)!));
+    }
+
+    private SessionState Restore(SessionEvents.Restored restored)
+    {
+        var at = IdempotentOperations[restored.IdempotencyKey].Step!.Value;
+        return (
+            this with
+            {
+                Trace = Trace.SetItem(at, restored.Step with { Index = at }),
+                TraceTextBytes = TraceTextBytes - SessionLimits.GetTextBytes(Trace[at]) + SessionLimits.GetTextBytes(restored.Step),
+            }
+        ).CacheResult(restored.IdempotencyKey, at, restored.Answer);
+    }
+
+    /// <summary>Records the completion of an operation if it has an idempotency key. The operation's step must be the last in the trace.</summary>
+    private SessionState CompleteIdempotentOperation(SessionEvents.AmountReserved reserved, bool keepKey, KeptAnswer? result) =>
+        reserved.IdempotencyKey is not { } key ? this
+        : keepKey ? CacheResult(key, Trace.Count - 1, result)
+        : this with { IdempotentOperations = IdempotentOperations.Remove(key) };
+
+    private SessionState CacheResult(string key, int step, KeptAnswer? result)
+    {
+        var (keyed, bytes) = (IdempotentOperations.SetItem(key, IdempotentOperations[key] with { Step = step, Answer = result }), CachedResultBytes + GetResultBytes(result));
+        var cachedKeysByStep = result?.Outcome is null ? CachedKeysByStep : CachedKeysByStep.SetItem(step, key);
+        while (bytes > SessionLimits.MaxResultCacheBytes)
+        {
+            var (at, oldest) = cachedKeysByStep.First();
+            var operation = keyed[oldest];
+            cachedKeysByStep = cachedKeysByStep.Remove(at);
+            (keyed, bytes) = (keyed.SetItem(oldest, operation with { Answer = ToReceiptOnly(operation.Answer!) }), bytes - GetResultBytes(operation.Answer));
+        }
+
+        return this with
+        {
+            IdempotentOperations = keyed,
+            CachedResultBytes = bytes,
+            CachedKeysByStep = cachedKeysByStep,
+        };
+    }
+
+    private static KeptAnswer? LimitResultSize(KeptAnswer? result) => result?.CalculateSize() > SessionLimits.MaxCachedResultBytes ? ToReceiptOnly(result) : result;
+
+    private static KeptAnswer ToReceiptOnly(KeptAnswer result) => new() { Receipt = result.Receipt };
+
+    /// <summary>Returns the number of bytes that a cached result counts toward <see cref="SessionLimits.MaxResultCacheBytes"/>.</summary>
+    public static int GetResultBytes(KeptAnswer? result) => result?.Outcome?.CalculateSize() ?? 0;
+}
