@@ -12,15 +12,15 @@ namespace Hyperspace.Actors.Tasks;
 /// <content>Reserves the task's budget before the first step and settles it after the last.</content>
 internal sealed partial class TaskActor
 {
-    private void Begin(Priced priced)
+    private void Begin(BudgetResolved priced)
     {
-        if (priced.Answer is not TaskRequest request)
+        if (priced.Result is not TaskRequest request)
         {
-            Refuse((Refusal)priced.Answer);
+            Refuse((Refusal)priced.Result);
             return;
         }
 
-        if (TaskRules.Check(request) is { } refusal)
+        if (TaskValidation.Validate(request) is { } refusal)
         {
             Refuse(refusal);
             return;
@@ -33,9 +33,9 @@ internal sealed partial class TaskActor
         // Persist and fund concurrently. If a crash interrupts this, the paying session resolves its open reservation by querying this task.
         var begun = new TaskEvents.Begun(_id, request, request.Budget!.Value, Now);
         Fund(begun);
-        Happened(begun, () =>
+        PersistEvent(begun, () =>
         {
-            SetReceiveTimeout(IdleAfter);
+            SetReceiveTimeout(IdleTimeout);
             StartDeadline();
         });
     }
@@ -43,18 +43,18 @@ internal sealed partial class TaskActor
     private void Fund(TaskEvents.Begun begun)
     {
         _isFunding = true;
-        PipeToSelf(FundAsync(begun), refusal => new Funding(refusal as Refusal));
+        PipeToSelf(FundAsync(begun), refusal => new FundingCompleted(refusal as Refusal));
     }
 
     private async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
     {
         var add = new TaskListMessages.Add(new(_id, begun.Request.TaskType, begun.Request.SessionId, begun.At));
-        var (listed, funded) = (_services.AskAsync<TasksExtensions.TaskLists>(add, Lease), _budget.FundAsync(begun));
+        var (listed, funded) = (_services.AskAsync<TasksExtensions.TaskLists>(add, WorkerLease), _budget.FundAsync(begun));
         await Task.WhenAll(listed, funded).ConfigureAwait(false);
         return await listed.ConfigureAwait(false) as Refusal ?? await funded.ConfigureAwait(false);
     }
 
-    private void FundingEnded(Funding funding)
+    private void OnFundingCompleted(FundingCompleted funding)
     {
         _isFunding = false;
         if (_state!.Ended is not null)
@@ -62,28 +62,28 @@ internal sealed partial class TaskActor
             // The task ended while it was being funded. Settlement releases the budget.
             if (funding.Refusal is { } late)
             {
-                _runners.ForEach(runner => runner.Tell(late));
-                _runners.Clear();
+                _runCallers.ForEach(runner => runner.Tell(late));
+                _runCallers.Clear();
             }
 
             Continue();
         }
-        else if (funding.Refusal is { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } && _runners.Count == 0)
+        else if (funding.Refusal is { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } && _runCallers.Count == 0)
         {
             // After a restart no caller is waiting for the error, so retry the funding.
-            Timers.StartSingleTimer(nameof(Funding), new Retry(""), LastPause);
+            Timers.StartSingleTimer(nameof(FundingCompleted), new Retry(""), MaxBackoff);
         }
         else if (funding.Refusal is { } refusal)
         {
-            _runners.ForEach(runner => runner.Tell(refusal));
-            _runners.Clear();
-            Happened(new TaskEvents.Ended(WorkStatus.Failed, $"{refusal.Code}: {refusal.Message}", Now), () => Over([]));
+            _runCallers.ForEach(runner => runner.Tell(refusal));
+            _runCallers.Clear();
+            PersistEvent(new TaskEvents.Ended(WorkStatus.Failed, $"{refusal.Code}: {refusal.Message}", Now), () => OnEnded([]));
         }
         else
         {
             _isFunded = true;
-            _runners.ForEach(runner => runner.Tell(View()));
-            _runners.Clear();
+            _runCallers.ForEach(runner => runner.Tell(View()));
+            _runCallers.Clear();
             Continue();
         }
     }
@@ -91,9 +91,9 @@ internal sealed partial class TaskActor
     private void Refuse(Refusal refusal)
     {
         _isFunding = false;
-        _runners.ForEach(runner => runner.Tell(refusal));
-        _runners.Clear();
-        CloseUnbegun();
+        _runCallers.ForEach(runner => runner.Tell(refusal));
+        _runCallers.Clear();
+        CloseStaleListEntry();
     }
 
     private void Settle()
@@ -106,7 +106,7 @@ internal sealed partial class TaskActor
                 .SettleAsync(_state, () => self.Tell(new SettlingDelayed()), _stopping.Token)
                 .PipeTo(
                     Self,
-                    success: known => new SpentKnown(known.Spent, known.IsPrivate),
+                    success: settlement => new SettlementCompleted(settlement.Spent, settlement.IsPrivate),
                     failure: e =>
                     {
                         if (e is not OperationCanceledException)
@@ -114,43 +114,43 @@ internal sealed partial class TaskActor
                             Log.Error(e, "Settlement of task {0} failed; retrying.", _id);
                         }
 
-                        return new SpentKnown(null, false);
+                        return new SettlementCompleted(null, false);
                     }
                 );
         }
     }
 
-    private void Settled(SpentKnown known)
+    private void OnSettlementCompleted(SettlementCompleted settlement)
     {
         _isSettling = false;
-        TellWaiters();
-        if (known.Spent is not { } spent)
+        NotifyWaiters();
+        if (settlement.Spent is not { } spent)
         {
-            Timers.StartSingleTimer(nameof(SpentKnown), new Retry(""), LastPause);
+            Timers.StartSingleTimer(nameof(SettlementCompleted), new Retry(""), MaxBackoff);
             return;
         }
 
-        Happened(new TaskEvents.Settled(spent), () =>
+        PersistEvent(new TaskEvents.Settled(spent), () =>
         {
-            CloseListed();
-            if (!known.IsPrivate && TaskRecording.Of(_state!) is { } run && _services.Registry.TryGet<ActorKeys.Learning>(out var learning))
+            CloseListEntry();
+            if (!settlement.IsPrivate && TaskProjections.ToTrajectory(_state!) is { } run && _services.Registry.TryGet<ActorKeys.Learning>(out var learning))
             {
                 learning.Tell(run, Self);
             }
         });
     }
 
-    private void CloseListed() =>
+    private void CloseListEntry() =>
         _services
             .Registry.Get<TasksExtensions.TaskLists>()
-            .Tell(new TaskListMessages.Close(new(_id, _state!.Ended!.Status, _state.Ended.At, TaskRecording.OutcomesOf(_state))), Self);
+            .Tell(new TaskListMessages.Close(new(_id, _state!.Ended!.Status, _state.Ended.At, TaskProjections.ToWorkerOutcomes(_state))), Self);
 
     /// <summary>Closes the list entry of a task that is already settled or never began but is still listed as open.</summary>
-    private void CloseUnbegun()
+    private void CloseStaleListEntry()
     {
         if (_state is { Spent: not null })
         {
-            CloseListed();
+            CloseListEntry();
         }
         else if (_state is null && !_isFunding)
         {
@@ -158,7 +158,7 @@ internal sealed partial class TaskActor
         }
     }
 
-    private PaymentStatus StatusOf(TaskCommands.Resolve resolve) =>
+    private PaymentStatus GetPaymentStatus(TaskCommands.Resolve resolve) =>
         _state switch
         {
             { Spent: { } spent } => new PaymentStatus(resolve.ReservationId, PaymentOutcome.Accepted, spent),
@@ -166,9 +166,9 @@ internal sealed partial class TaskActor
             _ => new PaymentStatus(resolve.ReservationId, PaymentOutcome.Unknown, Amount.Zero(Currency.Usdc)),
         };
 
-    private sealed record Priced(object Answer);
+    private sealed record BudgetResolved(object Result);
 
-    private sealed record Funding(Refusal? Refusal);
+    private sealed record FundingCompleted(Refusal? Refusal);
 
-    private sealed record SpentKnown(Amount? Spent, bool IsPrivate);
+    private sealed record SettlementCompleted(Amount? Spent, bool IsPrivate);
 }

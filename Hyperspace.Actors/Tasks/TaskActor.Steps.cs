@@ -9,157 +9,157 @@ namespace Hyperspace.Actors.Tasks;
 /// <content>Routes, calls, retries and completes steps.</content>
 internal sealed partial class TaskActor
 {
-    private void Route(StepState step, StepEffort effort)
+    private void Route(StepState step, StepRetryState retryState)
     {
-        _efforts[step.Step.Id] = effort;
+        _retryStates[step.Step.Id] = retryState;
         var id = step.Step.Id;
-        PipeToSelf(_calls.RouteAsync(_state!, step, effort.Declined), answer => new Routed(id, answer!));
+        PipeToSelf(_executor.RouteAsync(_state!, step, retryState.Declined), result => new RouteCompleted(id, result!));
     }
 
-    private void OnRouted(Routed routed)
+    private void OnRouteCompleted(RouteCompleted routed)
     {
-        if (_state!.Ended is not null || !_efforts.TryGetValue(routed.StepId, out var effort))
+        if (_state!.Ended is not null || !_retryStates.TryGetValue(routed.StepId, out var retryState))
         {
             return;
         }
 
-        var step = _state.Find(routed.StepId);
-        switch (routed.Answer)
+        var step = _state.GetStep(routed.StepId);
+        switch (routed.Result)
         {
             case StepRouted to:
-                Happened(new TaskEvents.StepStarted(routed.StepId, step.Attempt + 1, to.Worker, to.Input, Now) { PriceMicro = to.Price?.MicroUnits }, () =>
+                PersistEvent(new TaskEvents.StepStarted(routed.StepId, step.Attempt + 1, to.Worker, to.Input, Now) { PriceMicro = to.Price?.MicroUnits }, () =>
                 {
                     if (_isFunded)
                     {
-                        Call(_state.Find(routed.StepId), effort with { LookingSince = null, Progress = null });
+                        Call(_state.GetStep(routed.StepId), retryState with { SearchingSince = null, Progress = null });
                     }
                     else
                     {
                         // The worker is called once the budget is reserved.
-                        _efforts.Remove(routed.StepId);
+                        _retryStates.Remove(routed.StepId);
                     }
                 });
                 break;
             case Refusal { Code: ErrorCodes.RateLimited or ErrorCodes.Timeout or ErrorCodes.JournalFailed }:
                 // All workers are busy. Retry them with backoff until the task times out.
-                Pause(step, effort with { Declined = [], Progress = "waiting for a free worker" });
+                ScheduleRetry(step, retryState with { Declined = [], Progress = "waiting for a free worker" });
                 break;
-            case Refusal { Code: ErrorCodes.NotFound } when Now - (effort.LookingSince ?? Now) < (step.Attempt == 0 ? JoinTime : Lease):
+            case Refusal { Code: ErrorCodes.NotFound } when Now - (retryState.SearchingSince ?? Now) < (step.Attempt == 0 ? WorkerDiscoveryTimeout : WorkerLease):
                 // A peer that has just started has not discovered every worker yet, and a worker that disconnected may return.
-                Pause(step, effort with { LookingSince = effort.LookingSince ?? Now, Progress = "searching for a worker" });
+                ScheduleRetry(step, retryState with { SearchingSince = retryState.SearchingSince ?? Now, Progress = "searching for a worker" });
                 break;
             case Refusal refusal:
-                StepEnded(step, new StepAnswer(StepEnd.Final, null, $"{refusal.Code}: {refusal.Message}", Amount.Zero(_state.Begun.Budget.Currency)));
+                EndStep(step, new StepResult(StepOutcome.Fatal, null, $"{refusal.Code}: {refusal.Message}", Amount.Zero(_state.Begun.Budget.Currency)));
                 break;
         }
     }
 
-    private void Call(StepState step, StepEffort effort)
+    private void Call(StepState step, StepRetryState retryState)
     {
-        _efforts[step.Step.Id] = effort;
+        _retryStates[step.Step.Id] = retryState;
         var (id, attempt) = (step.Step.Id, step.Attempt);
-        PipeToSelf(_calls.CallAsync(_state!, step), answer => new Called(id, attempt, answer!));
+        PipeToSelf(_executor.CallAsync(_state!, step), result => new CallCompleted(id, attempt, result!));
     }
 
-    private void OnCalled(Called called)
+    private void OnCallCompleted(CallCompleted called)
     {
-        var (state, step) = (_state!, _state!.Find(called.StepId));
-        if (state.Ended is not null || step.Attempt != called.Attempt || !_efforts.TryGetValue(called.StepId, out var effort))
+        var (state, step) = (_state!, _state!.GetStep(called.StepId));
+        if (state.Ended is not null || step.Attempt != called.Attempt || !_retryStates.TryGetValue(called.StepId, out var retryState))
         {
             return;
         }
 
-        var answer = StepAnswer.Of(called.Answer, step.Step.OutputSchema, Amount.Zero(state.Begun.Budget.Currency));
-        if (answer.End is null)
+        var result = StepResult.From(called.Result, step.Step.OutputSchema, Amount.Zero(state.Begun.Budget.Currency));
+        if (result.End is null)
         {
             // The call may still be running or already paid for, so repeat the same call to get its outcome. Replace the worker only if it stays unreachable
             // and another worker is available.
-            var lostSince = answer.IsLost ? effort.LostSince ?? Now : (DateTimeOffset?)null;
-            if (step.Worker is { } lost && Now - (lostSince ?? Now) >= Lease)
+            var unreachableSince = result.IsWorkerUnreachable ? retryState.UnreachableSince ?? Now : (DateTimeOffset?)null;
+            if (step.Worker is { } lost && Now - (unreachableSince ?? Now) >= WorkerLease)
             {
                 var (id, attempt) = (step.Step.Id, step.Attempt);
-                PipeToSelf(_calls.RouteAsync(state, step, new HashSet<ToolId>(effort.Declined) { lost }), other => new Replaced(id, attempt, answer, other!));
+                PipeToSelf(_executor.RouteAsync(state, step, new HashSet<ToolId>(retryState.Declined) { lost }), other => new ReplacementRouted(id, attempt, result, other!));
             }
             else
             {
-                Pause(step, effort with { LostSince = lostSince });
+                ScheduleRetry(step, retryState with { UnreachableSince = unreachableSince });
             }
 
             return;
         }
 
-        if (answer.End == StepEnd.Declined && step.Worker is { } worker)
+        if (result.End == StepOutcome.Declined && step.Worker is { } worker)
         {
-            _efforts[called.StepId] = effort with { Declined = [.. effort.Declined, worker] };
+            _retryStates[called.StepId] = retryState with { Declined = [.. retryState.Declined, worker] };
         }
 
-        StepEnded(step, answer);
+        EndStep(step, result);
     }
 
-    private void OnReplaced(Replaced replaced)
+    private void OnReplacementRouted(ReplacementRouted replaced)
     {
         if (
             _state!.Ended is not null
-            || _state.Find(replaced.StepId) is not { } step
+            || _state.GetStep(replaced.StepId) is not { } step
             || step.Attempt != replaced.Attempt
-            || !_efforts.TryGetValue(replaced.StepId, out var effort)
+            || !_retryStates.TryGetValue(replaced.StepId, out var retryState)
         )
         {
             return;
         }
 
-        if (replaced.Other is StepRouted { Worker: { } other } && other != step.Worker)
+        if (replaced.Replacement is StepRouted { Worker: { } other } && other != step.Worker)
         {
-            StepEnded(step, replaced.Answer with { End = StepEnd.Failed });
+            EndStep(step, replaced.Result with { End = StepOutcome.Failed });
         }
         else
         {
-            Pause(step, effort with { LostSince = Now });
+            ScheduleRetry(step, retryState with { UnreachableSince = Now });
         }
     }
 
-    private void StepEnded(StepState step, StepAnswer answer)
+    private void EndStep(StepState step, StepResult result)
     {
         var id = step.Step.Id;
-        var ended = new TaskEvents.StepEnded(id, step.Attempt, answer.End!.Value, answer.Output, answer.Error, answer.Cost, Now);
-        if (TaskState.Apply(_state, ended).End(Now) is { } over)
+        var ended = new TaskEvents.StepEnded(id, step.Attempt, result.End!.Value, result.Output, result.Error, result.Cost, Now);
+        if (TaskState.Apply(_state, ended).DecideEnd(Now) is { } taskEnded)
         {
-            Happened([ended, over], () => Over([]));
+            PersistEvent([ended, taskEnded], () => OnEnded([]));
             return;
         }
 
-        Happened(ended, () =>
+        PersistEvent(ended, () =>
         {
-            if (_efforts.Remove(id, out var effort) && _state!.Find(id) is { Status: WorkStatus.Waiting } again && _state.Ended is null)
+            if (_retryStates.Remove(id, out var retryState) && _state!.GetStep(id) is { Status: WorkStatus.Waiting } again && _state.Ended is null)
             {
-                Route(again, answer.End == StepEnd.Declined ? effort : effort with { Pause = FirstPause });
+                Route(again, result.End == StepOutcome.Declined ? retryState : retryState with { ScheduleRetry = InitialBackoff });
             }
         });
     }
 
-    private void Pause(StepState step, StepEffort effort)
+    private void ScheduleRetry(StepState step, StepRetryState retryState)
     {
-        var next = effort.Pause * 2 < LastPause ? effort.Pause * 2 : LastPause;
-        _efforts[step.Step.Id] = effort with { Pause = next };
-        Timers.StartSingleTimer($"step:{step.Step.Id}", new Retry(step.Step.Id), effort.Pause);
+        var next = retryState.ScheduleRetry * 2 < MaxBackoff ? retryState.ScheduleRetry * 2 : MaxBackoff;
+        _retryStates[step.Step.Id] = retryState with { ScheduleRetry = next };
+        Timers.StartSingleTimer($"step:{step.Step.Id}", new Retry(step.Step.Id), retryState.ScheduleRetry);
     }
 
-    private void Retried(string stepId)
+    private void OnRetry(string stepId)
     {
         if (stepId.Length == 0)
         {
             Continue();
         }
-        else if (_state!.Ended is null && _efforts.TryGetValue(stepId, out var effort))
+        else if (_state!.Ended is null && _retryStates.TryGetValue(stepId, out var retryState))
         {
-            var step = _state.Find(stepId);
+            var step = _state.GetStep(stepId);
             if (step.Status == WorkStatus.Working)
             {
-                Call(step, effort);
+                Call(step, retryState);
             }
             else
             {
-                Route(step, effort);
+                Route(step, retryState);
             }
         }
     }
@@ -167,43 +167,43 @@ internal sealed partial class TaskActor
     private void OnProgressed(TaskMessages.Progressed progressed)
     {
         if (
-            _efforts.TryGetValue(progressed.StepId, out var effort)
-            && _state!.Find(progressed.StepId).Worker?.Value.StartsWith(progressed.Peer + "/", StringComparison.Ordinal) == true
+            _retryStates.TryGetValue(progressed.StepId, out var retryState)
+            && _state!.GetStep(progressed.StepId).Worker?.Value.StartsWith(progressed.Peer + "/", StringComparison.Ordinal) == true
         )
         {
-            _efforts[progressed.StepId] = effort with { Progress = progressed.Progress };
-            TellWatchers();
+            _retryStates[progressed.StepId] = retryState with { Progress = progressed.Progress };
+            NotifyWatchers();
         }
     }
 
     /// <summary>Cancels the running steps and any subtasks that local agents started for them.</summary>
     private void CancelSteps(List<StepState> running)
     {
-        running.ForEach(step => PipeToSelf(_calls.CancelAsync(_id, step), _ => new TaskListMessages.Noted(_id)));
-        _services.Registry.Get<TasksExtensions.TaskLists>().Tell(new TaskListMessages.CancelAll(TaskServices.SessionOf(_id)), ActorRefs.NoSender);
+        running.ForEach(step => PipeToSelf(_executor.CancelAsync(_id, step), _ => new TaskListMessages.Acknowledged(_id)));
+        _services.Registry.Get<TasksExtensions.TaskLists>().Tell(new TaskListMessages.CancelAll(TaskServices.GetSessionId(_id)), ActorRefs.NoSender);
     }
 
     /// <summary>The in-memory retry and progress state of a step. The state is reset on restart.</summary>
-    private sealed record StepEffort
+    private sealed record StepRetryState
     {
-        public TimeSpan Pause { get; init; } = FirstPause;
+        public TimeSpan ScheduleRetry { get; init; } = InitialBackoff;
 
         public HashSet<ToolId> Declined { get; init; } = [];
 
         public string? Progress { get; init; }
 
         /// <summary>The time since which no worker has been found for the step, or null if a worker was found.</summary>
-        public DateTimeOffset? LookingSince { get; init; }
+        public DateTimeOffset? SearchingSince { get; init; }
 
         /// <summary>The time since which the worker has been unreachable, or null if it is reachable.</summary>
-        public DateTimeOffset? LostSince { get; init; }
+        public DateTimeOffset? UnreachableSince { get; init; }
     }
 
-    private sealed record Routed(string StepId, object Answer);
+    private sealed record RouteCompleted(string StepId, object Result);
 
-    private sealed record Called(string StepId, int Attempt, object Answer);
+    private sealed record CallCompleted(string StepId, int Attempt, object Result);
 
-    private sealed record Replaced(string StepId, int Attempt, StepAnswer Answer, object Other);
+    private sealed record ReplacementRouted(string StepId, int Attempt, StepResult Result, object Replacement);
 
     private sealed record Retry(string StepId) : INotInfluenceReceiveTimeout;
 }

@@ -32,59 +32,59 @@ internal static class TaskMessages
 /// </summary>
 internal sealed partial class TaskActor : JournaledActor, IWithTimers
 {
-    private static readonly TimeSpan UnbegunLifetime = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan IdleAfter = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan LastPause = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan JoinTime = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan Lease = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan UnstartedTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WorkerDiscoveryTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan WorkerLease = TimeSpan.FromSeconds(60);
 
     private readonly TaskId _id;
     private readonly TaskServices _services;
     private readonly TaskBudget _budget;
-    private readonly StepCalls _calls;
+    private readonly StepExecutor _executor;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly List<IActorRef> _runners = [];
+    private readonly List<IActorRef> _runCallers = [];
     private readonly List<IActorRef> _waiters = [];
     private readonly HashSet<IActorRef> _watchers = [];
-    private readonly Dictionary<string, StepEffort> _efforts = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, StepRetryState> _retryStates = new(StringComparer.Ordinal);
     private bool _isFunding;
     private bool _isFunded;
     private bool _isSettling;
-    private bool _isToldOfEnd;
+    private bool _hasNotifiedWaiters;
     private Activity? _trace;
     private TaskState? _state;
 
-    public TaskActor(string id, TaskServices services, TaskBudget budget, StepCalls calls)
-        : base(JournalOf(id), Journals.Default)
+    public TaskActor(string id, TaskServices services, TaskBudget budget, StepExecutor executor)
+        : base(GetPersistenceId(id), Journals.Default)
     {
-        (_id, _services, _budget, _calls) = (new TaskId(id), services, budget, calls);
-        Recover<ITaskEvent>(happened => _state = TaskState.Apply(_state, happened));
-        Recover<RecoveryCompleted>(_ => Recovered());
+        (_id, _services, _budget, _executor) = (new TaskId(id), services, budget, executor);
+        Recover<ITaskEvent>(evt => _state = TaskState.Apply(_state, evt));
+        Recover<RecoveryCompleted>(_ => OnRecovered());
 
         Command<TaskCommands.Run>(Run);
         Command<TaskCommands.Get>(_ => Sender.Tell(_state is null ? NotFound() : View()));
         Command<TaskCommands.Wait>(_ => Wait());
         Command<TaskCommands.Watch>(_ => Watch());
         Command<TaskCommands.Cancel>(_ => Cancel());
-        Command<TaskCommands.Resolve>(resolve => Sender.Tell(StatusOf(resolve)));
-        Command<TaskMessages.Resume>(_ => CloseUnbegun());
+        Command<TaskCommands.Resolve>(resolve => Sender.Tell(GetPaymentStatus(resolve)));
+        Command<TaskMessages.Resume>(_ => CloseStaleListEntry());
         Command<TaskMessages.Progressed>(OnProgressed);
-        Command<Priced>(Begin);
-        Command<Funding>(FundingEnded);
-        Command<Routed>(OnRouted);
-        Command<Called>(OnCalled);
-        Command<Replaced>(OnReplaced);
-        Command<Retry>(retry => Retried(retry.StepId));
-        Command<DeadlinePassed>(_ => End(new TaskEvents.Ended(WorkStatus.Failed, TimedOut(), Now)));
-        Command<SpentKnown>(Settled);
-        Command<SettlingDelayed>(_ => TellWaiters());
-        Command<Terminated>(gone =>
+        Command<BudgetResolved>(Begin);
+        Command<FundingCompleted>(OnFundingCompleted);
+        Command<RouteCompleted>(OnRouteCompleted);
+        Command<CallCompleted>(OnCallCompleted);
+        Command<ReplacementRouted>(OnReplacementRouted);
+        Command<Retry>(retry => OnRetry(retry.StepId));
+        Command<DeadlinePassed>(_ => End(new TaskEvents.Ended(WorkStatus.Failed, FormatTimeoutError(), Now)));
+        Command<SettlementCompleted>(OnSettlementCompleted);
+        Command<SettlingDelayed>(_ => NotifyWaiters());
+        Command<Terminated>(terminated =>
         {
             // Use a block body. A handler that returns false leaves Terminated unhandled, which would stop this actor when a watcher stops.
-            _watchers.Remove(gone.ActorRef);
+            _watchers.Remove(terminated.ActorRef);
         });
-        Command<TaskListMessages.Noted>(_ => { });
+        Command<TaskListMessages.Acknowledged>(_ => { });
         Command<TrajectoryRecorded>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Task {0}: {1} {2}", _id, refusal.Code, refusal.Message));
         Command<ReceiveTimeout>(_ => PassivateWhenDone());
@@ -92,7 +92,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
     }
 
     /// <summary>Returns the persistence id of a task.</summary>
-    public static string JournalOf(string id) => "task-" + id;
+    public static string GetPersistenceId(string id) => "task-" + id;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -107,7 +107,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
     protected override void PreStart()
     {
         base.PreStart();
-        SetReceiveTimeout(UnbegunLifetime);
+        SetReceiveTimeout(UnstartedTimeout);
     }
 
     protected override void PostStop()
@@ -115,7 +115,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         _stopping.Cancel();
         _stopping.Dispose();
         _trace?.Dispose();
-        foreach (var waiting in _runners.Concat(_waiters))
+        foreach (var waiting in _runCallers.Concat(_waiters))
         {
             waiting.Tell(
                 new Refusal(ErrorCodes.PeerUnreachable, $"This peer is stopping. Task {_id} resumes when the peer restarts. Call recursive.get for its outcome.")
@@ -127,21 +127,21 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
 
     protected override void ReplyWriteFailed()
     {
-        _runners.ForEach(runner => runner.Tell(WriteFailedReply));
-        _runners.Clear();
+        _runCallers.ForEach(runner => runner.Tell(WriteFailedReply));
+        _runCallers.Clear();
         base.ReplyWriteFailed();
     }
 
-    private void Recovered()
+    private void OnRecovered()
     {
         if (_state is not null)
         {
-            SetReceiveTimeout(IdleAfter);
+            SetReceiveTimeout(IdleTimeout);
             StartDeadline();
             if (_state is { Ended: not null, Spent: null })
             {
                 // A crash may have occurred before the workers received the cancellation.
-                CancelSteps([.. _state.Running()]);
+                CancelSteps([.. _state.GetRunningSteps()]);
             }
 
             Continue();
@@ -152,8 +152,8 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
     {
         if (_state is { } state)
         {
-            var (known, asked) = (state.Begun.Request, run.Request);
-            if ((known.Input, known.TaskType, known.Plan, known.SessionId) != (asked.Input, asked.TaskType, asked.Plan, asked.SessionId))
+            var (existing, requested) = (state.Begun.Request, run.Request);
+            if ((existing.Input, existing.TaskType, existing.Plan, existing.SessionId) != (requested.Input, requested.TaskType, requested.Plan, requested.SessionId))
             {
                 Sender.Tell(new Refusal(ErrorCodes.Conflict, $"Task {_id} already exists with a different request. Use a new id."));
             }
@@ -163,17 +163,17 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
             }
             else
             {
-                _runners.Add(Sender);
+                _runCallers.Add(Sender);
             }
 
             return;
         }
 
-        _runners.Add(Sender);
+        _runCallers.Add(Sender);
         if (!_isFunding)
         {
             _isFunding = true;
-            PipeToSelf(_budget.PriceAsync(run.Request), answer => new Priced(answer!));
+            PipeToSelf(_budget.ResolveBudgetAsync(run.Request), result => new BudgetResolved(result!));
         }
     }
 
@@ -195,23 +195,23 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         if (state.Steps.Exists(step => step.Status == WorkStatus.Failed))
         {
             // The task has failed, so do not start steps that are still waiting for a worker.
-            state.Steps.Where(step => step.Status == WorkStatus.Waiting).ToList().ForEach(step => _efforts.Remove(step.Step.Id));
+            state.Steps.Where(step => step.Status == WorkStatus.Waiting).ToList().ForEach(step => _retryStates.Remove(step.Step.Id));
         }
 
         if (_isFunded)
         {
-            foreach (var step in state.Running().Where(step => !_efforts.ContainsKey(step.Step.Id)).ToList())
+            foreach (var step in state.GetRunningSteps().Where(step => !_retryStates.ContainsKey(step.Step.Id)).ToList())
             {
-                Call(step, new StepEffort());
+                Call(step, new StepRetryState());
             }
         }
 
-        foreach (var step in state.Ready().Where(step => !_efforts.ContainsKey(step.Step.Id)).ToList())
+        foreach (var step in state.GetReadySteps().Where(step => !_retryStates.ContainsKey(step.Step.Id)).ToList())
         {
-            Route(step, new StepEffort());
+            Route(step, new StepRetryState());
         }
 
-        if (_efforts.Count == 0 && state.End(Now) is { } ended)
+        if (_retryStates.Count == 0 && state.DecideEnd(Now) is { } ended)
         {
             End(ended);
         }
@@ -221,21 +221,21 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
     /// Sends the final view to all waiting callers. Normally runs after the paying session has recorded the cost, so that its budget is correct for the
     /// caller's next call.
     /// </summary>
-    private void TellWaiters()
+    private void NotifyWaiters()
     {
-        _isToldOfEnd = true;
+        _hasNotifiedWaiters = true;
         var view = View();
-        foreach (var waiting in _runners.Concat(_waiters))
+        foreach (var waiting in _runCallers.Concat(_waiters))
         {
             waiting.Tell(view);
         }
 
-        _runners.Clear();
+        _runCallers.Clear();
         _waiters.Clear();
         _watchers.Clear();
     }
 
-    private void TellWatchers()
+    private void NotifyWatchers()
     {
         if (_watchers.Count > 0)
         {
@@ -271,8 +271,8 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
             return;
         }
 
-        var running = state.Running().ToList();
-        Happened(
+        var running = state.GetRunningSteps().ToList();
+        PersistEvent(
             [ended],
             () =>
             {
@@ -281,23 +281,23 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
                     _waiters.Add(replyTo);
                 }
 
-                Over(running);
+                OnEnded(running);
             },
             replyTo
         );
     }
 
-    private void Over(List<StepState> running)
+    private void OnEnded(List<StepState> running)
     {
         Log.Info("Task {0} ended: {1}{2}", _id, _state!.Ended!.Status, _state.Ended.Error is { } error ? ", " + error : "");
         PeerTelemetry.End(_trace, _state.Ended.Status == WorkStatus.Failed ? _state.Ended.Error ?? "" : null);
         PeerTelemetry.Tasks.Add(1, new KeyValuePair<string, object?>("hyperspace.task.status", $"{_state.Ended.Status}"));
-        _efforts.Clear();
+        _retryStates.Clear();
         Timers.CancelAll();
         CancelSteps(running);
         if (_state!.Begun.Request.SessionId is null)
         {
-            TellWaiters();
+            NotifyWaiters();
         }
     }
 
@@ -305,7 +305,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
     private void PipeToSelf<T>(Task<T> task, Func<object?, object> message) =>
         task.PipeTo(
             Self,
-            success: answer => message(answer),
+            success: result => message(result),
             failure: e =>
             {
                 Log.Error(e, "Unexpected exception in an operation of task {0}.", _id);
@@ -323,7 +323,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         {
             Sender.Tell(NotFound());
         }
-        else if (_state.Ended is not null && _isToldOfEnd)
+        else if (_state.Ended is not null && _hasNotifiedWaiters)
         {
             Sender.Tell(View());
         }
@@ -342,18 +342,18 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         }
     }
 
-    private void Happened(ITaskEvent happened, Action? then = null) => Happened([happened], then);
+    private void PersistEvent(ITaskEvent evt, Action? onPersisted = null) => PersistEvent([evt], onPersisted);
 
-    private void Happened(IReadOnlyCollection<ITaskEvent> events, Action? then, IActorRef? replyTo = null) =>
+    private void PersistEvent(IReadOnlyCollection<ITaskEvent> events, Action? onPersisted, IActorRef? replyTo = null) =>
         PersistAllFor(
             replyTo ?? ActorRefs.Nobody,
             events,
             written => _state = TaskState.Apply(_state, written),
             () =>
             {
-                TellWatchers();
+                NotifyWatchers();
 
-                then?.Invoke();
+                onPersisted?.Invoke();
 
                 Continue();
             }
@@ -363,8 +363,8 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
     {
         if (_state is { Ended: null } state)
         {
-            var left = state.Begun.At + state.Begun.Request.Timeout - Now;
-            Timers.StartSingleTimer(nameof(DeadlinePassed), new DeadlinePassed(), left > TimeSpan.Zero ? left : TimeSpan.Zero);
+            var remaining = state.Begun.At + state.Begun.Request.Timeout - Now;
+            Timers.StartSingleTimer(nameof(DeadlinePassed), new DeadlinePassed(), remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero);
         }
     }
 
@@ -376,11 +376,11 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         }
     }
 
-    private TaskView View() => TaskRecording.ViewOf(_state!, id => _efforts.GetValueOrDefault(id)?.Progress);
+    private TaskView View() => TaskProjections.ToView(_state!, id => _retryStates.GetValueOrDefault(id)?.Progress);
 
     private Refusal NotFound() => new(ErrorCodes.NotFound, $"Task '{_id}' was not found on this peer. Call recursive.list to list the tasks.");
 
-    private string TimedOut() =>
+    private string FormatTimeoutError() =>
         $"{ErrorCodes.Timeout}: The task did not complete within {_state!.Begun.Request.Timeout.TotalMilliseconds:0} ms. "
             + $"Its output contains the results of the completed steps.";
 

@@ -11,36 +11,36 @@ namespace Hyperspace.Actors.Tasks;
 /// </summary>
 internal sealed class TaskBudget(TaskServices services)
 {
-    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan RefundTime = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan LastLook = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan InitialPollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RefundTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>Resolves a request's budget and lineage from the paying session. Returns the updated request or a <see cref="Refusal"/>.</summary>
-    public async Task<object> PriceAsync(TaskRequest request)
+    public async Task<object> ResolveBudgetAsync(TaskRequest request)
     {
         if (request.SessionId is not { } payer)
         {
             return request with { Budget = request.Budget ?? Amount.Zero(Currency.Usdc) };
         }
 
-        if (await services.AskSessionAsync(new SessionCommands.Get(payer)).ConfigureAwait(false) is var answer && answer is not SessionView session)
+        if (await services.AskSessionAsync(new SessionCommands.Get(payer)).ConfigureAwait(false) is var reply && reply is not SessionView session)
         {
-            return answer;
+            return reply;
         }
 
-        var lineage = ReferenceEquals(request.Lineage, TaskLineage.None) ? WorkerInput.LineageOf(session.Context) : request.Lineage;
+        var lineage = ReferenceEquals(request.Lineage, TaskLineage.None) ? WorkerInput.ParseLineage(session.Context) : request.Lineage;
         return request with { Budget = request.Budget ?? session.Budget.Remaining, Lineage = lineage, IsShared = request.IsShared && !lineage.IsPrivate };
     }
 
     /// <summary>Creates the command that reserves a task's budget in the paying session. Returns null if the task has no paying session.</summary>
-    public static SessionCommands.Reserve? Reservation(TaskEvents.Begun begun) =>
+    public static SessionCommands.Reserve? CreateReserveCommand(TaskEvents.Begun begun) =>
         begun.Request.SessionId is { } payer
-            ? new SessionCommands.Reserve(payer, begun.Id.Value, begun.Budget, OperationOf(begun.Request), TaskCommands.ChannelPrefix + begun.Id)
+            ? new SessionCommands.Reserve(payer, begun.Id.Value, begun.Budget, GetOperationName(begun.Request), TaskCommands.ChannelPrefix + begun.Id)
             : null;
 
     /// <summary>Creates the command that begins the task's own session, which holds its budget. Local agents work in that session.</summary>
-    public static SessionCommands.Begin Opening(TaskEvents.Begun begun) =>
-        new(TaskServices.SessionOf(begun.Id), null, begun.Budget, WorkerInput.ContextOf(TaskRules.LineageOfParts(begun)));
+    public static SessionCommands.Begin CreateBeginCommand(TaskEvents.Begun begun) =>
+        new(TaskServices.GetSessionId(begun.Id), null, begun.Budget, WorkerInput.ToSessionContext(TaskValidation.GetSubtaskLineage(begun)));
 
     /// <summary>
     /// Creates the command that commits a task's cost and releases the rest of its reservation. Returns null if the task has no paying session.
@@ -48,7 +48,7 @@ internal sealed class TaskBudget(TaskServices services)
     /// <param name="begun">The event that began the task.</param>
     /// <param name="spent">The total cost of the task.</param>
     /// <param name="step">The step to record in the paying session's trace.</param>
-    public static SessionCommands.Commit? Settlement(TaskEvents.Begun begun, Amount spent, TraceStep step) =>
+    public static SessionCommands.Commit? CreateCommitCommand(TaskEvents.Begun begun, Amount spent, TraceStep step) =>
         begun.Request.SessionId is { } payer ? new SessionCommands.Commit(payer, begun.Id.Value, spent, step) : null;
 
     /// <summary>
@@ -56,8 +56,8 @@ internal sealed class TaskBudget(TaskServices services)
     /// </summary>
     public async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
     {
-        var reserved = Reservation(begun) is { } reserve ? services.AskSessionAsync(reserve) : Task.FromResult<object>(begun);
-        var opened = services.AskSessionAsync(Opening(begun));
+        var reserved = CreateReserveCommand(begun) is { } reserve ? services.AskSessionAsync(reserve) : Task.FromResult<object>(begun);
+        var opened = services.AskSessionAsync(CreateBeginCommand(begun));
         await Task.WhenAll(reserved, opened).ConfigureAwait(false);
         return await reserved.ConfigureAwait(false) as Refusal ?? await opened.ConfigureAwait(false) as Refusal;
     }
@@ -67,13 +67,13 @@ internal sealed class TaskBudget(TaskServices services)
     /// Returns the cost and whether the task read private files.
     /// </summary>
     /// <param name="state">The state of the ended task.</param>
-    /// <param name="delayed">Called each time settlement has to wait.</param>
+    /// <param name="onDelayed">Called each time settlement has to wait.</param>
     /// <param name="stopping">A token that is canceled when this peer stops.</param>
     /// <exception cref="OperationCanceledException">This peer is stopping. Settlement resumes after the restart.</exception>
-    public async Task<(Amount Spent, bool IsPrivate)> SettleAsync(TaskState state, Action delayed, CancellationToken stopping)
+    public async Task<(Amount Spent, bool IsPrivate)> SettleAsync(TaskState state, Action onDelayed, CancellationToken stopping)
     {
         var begun = state.Begun;
-        var (spent, isPrivate) = await SpentAsync(begun, delayed, stopping).ConfigureAwait(false);
+        var (spent, isPrivate) = await GetFinalCostAsync(begun, onDelayed, stopping).ConfigureAwait(false);
         var step = new TraceStep(
             0,
             StepKinds.Task,
@@ -84,15 +84,15 @@ internal sealed class TaskBudget(TaskServices services)
             state.Ended!.Status == WorkStatus.Completed,
             state.Ended.Error,
             begun.Request.Input,
-            state.Output()
+            state.GetOutput()
         );
-        if (Settlement(begun, spent, step) is { } commit)
+        if (CreateCommitCommand(begun, spent, step) is { } commit)
         {
             // A task whose funding failed may have no reservation.
-            await UntilAsync(
+            await PollUntilAsync(
                     () => services.AskSessionAsync(commit),
-                    answer => answer is SessionView || (spent.IsZero && answer is Refusal { Code: not (ErrorCodes.Timeout or ErrorCodes.JournalFailed) }),
-                    delayed,
+                    reply => reply is SessionView || (spent.IsZero && reply is Refusal { Code: not (ErrorCodes.Timeout or ErrorCodes.JournalFailed) }),
+                    onDelayed,
                     stopping
                 )
                 .ConfigureAwait(false);
@@ -101,13 +101,13 @@ internal sealed class TaskBudget(TaskServices services)
         return (spent, isPrivate);
     }
 
-    private async Task<(Amount Spent, bool IsPrivate)> SpentAsync(TaskEvents.Begun task, Action delayed, CancellationToken stopping)
+    private async Task<(Amount Spent, bool IsPrivate)> GetFinalCostAsync(TaskEvents.Begun task, Action onDelayed, CancellationToken stopping)
     {
-        var (session, since) = (TaskServices.SessionOf(task.Id), services.Time.GetTimestamp());
-        var ended = await UntilAsync(
+        var (session, since) = (TaskServices.GetSessionId(task.Id), services.Time.GetTimestamp());
+        var ended = await PollUntilAsync(
                 () => services.AskSessionAsync(new SessionCommands.End(session, null)),
-                answer => answer is SessionView or Refusal { Code: ErrorCodes.SessionNotFound },
-                delayed,
+                reply => reply is SessionView or Refusal { Code: ErrorCodes.SessionNotFound },
+                onDelayed,
                 stopping
             )
             .ConfigureAwait(false);
@@ -119,28 +119,28 @@ internal sealed class TaskBudget(TaskServices services)
         var settled = (SessionView)(
             IsSettled(ended)
                 ? ended
-                : await UntilAsync(() => services.AskSessionAsync(new SessionCommands.Get(session)), IsSettled, delayed, stopping).ConfigureAwait(false)
+                : await PollUntilAsync(() => services.AskSessionAsync(new SessionCommands.Get(session)), IsSettled, onDelayed, stopping).ConfigureAwait(false)
         );
         return (settled.Budget.Spent, settled.Trace.Any(step => step.Kind == StepKinds.Private));
 
-        bool IsSettled(object answer) =>
-            answer is SessionView { Budget.Reserved.IsZero: true } view
-            && (services.Time.GetElapsedTime(since) > RefundTime || view.Trace.All(step => step.Ok || step.Cost.IsZero));
+        bool IsSettled(object reply) =>
+            reply is SessionView { Budget.Reserved.IsZero: true } view
+            && (services.Time.GetElapsedTime(since) > RefundTimeout || view.Trace.All(step => step.Ok || step.Cost.IsZero));
     }
 
-    private async Task<object> UntilAsync(Func<Task<object>> ask, Func<object, bool> isDone, Action delayed, CancellationToken stopping)
+    private async Task<object> PollUntilAsync(Func<Task<object>> query, Func<object, bool> isDone, Action onDelayed, CancellationToken stopping)
     {
-        for (var wait = FirstLook; ; wait = wait * 2 < LastLook ? wait * 2 : LastLook)
+        for (var wait = InitialPollInterval; ; wait = wait * 2 < MaxPollInterval ? wait * 2 : MaxPollInterval)
         {
-            if (await ask().ConfigureAwait(false) is var answer && isDone(answer))
+            if (await query().ConfigureAwait(false) is var reply && isDone(reply))
             {
-                return answer;
+                return reply;
             }
 
-            delayed();
+            onDelayed();
             await Task.Delay(wait, services.Time, stopping).ConfigureAwait(false);
         }
     }
 
-    private static string OperationOf(TaskRequest request) => $"{StepKinds.Task}:{request.TaskType ?? "any"}";
+    private static string GetOperationName(TaskRequest request) => $"{StepKinds.Task}:{request.TaskType ?? "any"}";
 }

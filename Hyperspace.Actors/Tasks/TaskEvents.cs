@@ -21,7 +21,7 @@ internal static class TaskEvents
     }
 
     /// <summary>An attempt at a step ended.</summary>
-    public sealed record StepEnded(string StepId, int Attempt, StepEnd End, string? Output, string? Error, Amount Cost, DateTimeOffset At) : ITaskEvent;
+    public sealed record StepEnded(string StepId, int Attempt, StepOutcome End, string? Output, string? Error, Amount Cost, DateTimeOffset At) : ITaskEvent;
 
     /// <summary>The task ended. Steps that are still running may continue, and their cost is determined later.</summary>
     public sealed record Ended(WorkStatus Status, string? Error, DateTimeOffset At) : ITaskEvent;
@@ -31,7 +31,7 @@ internal static class TaskEvents
 }
 
 /// <summary>The outcome of an attempt at a step.</summary>
-internal enum StepEnd
+internal enum StepOutcome
 {
     /// <summary>The step completed successfully.</summary>
     Done = 0,
@@ -43,5 +43,5 @@ internal enum StepEnd
     Declined = 2,
 
     /// <summary>The step failed and is not retried, because no worker could complete it.</summary>
-    Final = 3,
+    Fatal = 3,
 }

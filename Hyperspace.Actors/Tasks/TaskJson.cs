@@ -7,8 +7,8 @@ namespace Hyperspace.Actors.Tasks;
 /// <summary>Serializes task JSON without escaping non-ASCII characters, because each escape takes six bytes.</summary>
 internal static class TaskJson
 {
-    private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions UnescapedOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Returns the JSON text of a node.</summary>
-    public static string ToText(this JsonNode? node) => node?.ToJsonString(Plain) ?? "null";
+    public static string ToText(this JsonNode? node) => node?.ToJsonString(UnescapedOptions) ?? "null";
 }

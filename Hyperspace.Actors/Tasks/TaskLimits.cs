@@ -4,29 +4,29 @@ namespace Hyperspace.Actors.Tasks;
 internal static class TaskLimits
 {
     /// <summary>The maximum number of steps in one plan.</summary>
-    public const int Steps = 64;
+    public const int MaxSteps = 64;
 
     /// <summary>The maximum nesting depth of subtasks.</summary>
-    public const int Levels = 4;
+    public const int MaxDepth = 4;
 
     /// <summary>The maximum number of steps of one task that run concurrently.</summary>
-    public const int StepsAtOnce = 8;
+    public const int MaxConcurrentSteps = 8;
 
     /// <summary>The maximum number of failed attempts before a step fails.</summary>
-    public const int Tries = 3;
+    public const int MaxTries = 3;
 
     /// <summary>The maximum size of a plan and of an input, in UTF-8 bytes.</summary>
-    public const int InputBytes = 256 * 1024;
+    public const int MaxInputBytes = 256 * 1024;
 
     /// <summary>The maximum size of a step's output, in UTF-8 bytes.</summary>
-    public const int OutputBytes = 512 * 1024;
+    public const int MaxOutputBytes = 512 * 1024;
 
     /// <summary>The maximum number of tasks in this peer's task list. The oldest ended tasks are evicted first.</summary>
-    public const int Remembered = 10_000;
+    public const int MaxListedTasks = 10_000;
 
     /// <summary>The maximum number of tasks that local agents handle concurrently, across all task types.</summary>
-    public const int WorkAtOnce = 1_024;
+    public const int MaxConcurrentWork = 1_024;
 
     /// <summary>The maximum timeout of a task.</summary>
-    public static readonly TimeSpan LongestTask = TimeSpan.FromDays(7);
+    public static readonly TimeSpan MaxTaskDuration = TimeSpan.FromDays(7);
 }

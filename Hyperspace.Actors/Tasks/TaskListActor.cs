@@ -13,10 +13,10 @@ namespace Hyperspace.Actors.Tasks;
 /// <summary>The messages exchanged between task actors and the task list.</summary>
 internal static class TaskListMessages
 {
-    /// <summary>Adds a task to the list before it begins. The reply is <see cref="Noted"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Adds a task to the list before it begins. The reply is <see cref="Acknowledged"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Add(TaskListEvents.Listed Task);
 
-    /// <summary>Marks a task as settled. The reply is <see cref="Noted"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Marks a task as settled. The reply is <see cref="Acknowledged"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Close(TaskListEvents.Closed Task);
 
     /// <summary>Requests the worker statistics for a task type. The reply is <see cref="Workers"/>.</summary>
@@ -29,10 +29,10 @@ internal static class TaskListMessages
     public sealed record ResumeAll;
 
     /// <summary>Confirms that a change to the task list was persisted.</summary>
-    public sealed record Noted(TaskId Id);
+    public sealed record Acknowledged(TaskId Id);
 
     /// <summary>The success statistics of each worker of a task type.</summary>
-    public sealed record Workers(IReadOnlyDictionary<ToolId, WorkerRecord> Records);
+    public sealed record Workers(IReadOnlyDictionary<ToolId, WorkerStats> Records);
 }
 
 /// <summary>The singleton entity that persists this peer's task list and worker statistics, and resumes tasks that a crash interrupted.</summary>
@@ -50,15 +50,15 @@ internal sealed class TaskListActor : JournaledActor
     {
         _registry = registry;
         Recover<SnapshotOffer>(offer => _state = (TaskListState)offer.Snapshot);
-        Recover<ITaskListEvent>(happened => _state = _state.Apply(happened));
-        Command<TaskListMessages.Add>(add => Note(add.Task, add.Task.Id, isKnown: _state.Places.ContainsKey(add.Task.Id)));
+        Recover<ITaskListEvent>(evt => _state = _state.Apply(evt));
+        Command<TaskListMessages.Add>(add => PersistAndAcknowledge(add.Task, add.Task.Id, isKnown: _state.Positions.ContainsKey(add.Task.Id)));
         Command<TaskListMessages.Close>(close =>
-            Note(close.Task, close.Task.Id, isKnown: _state.Places.TryGetValue(close.Task.Id, out var place) && _state.Tasks[place].EndedAt is not null)
+            PersistAndAcknowledge(close.Task, close.Task.Id, isKnown: _state.Positions.TryGetValue(close.Task.Id, out var position) && _state.Tasks[position].EndedAt is not null)
         );
-        Command<TaskListMessages.GetWorkers>(get => Sender.Tell(new TaskListMessages.Workers(_state.RecordsOf(get.TaskType))));
+        Command<TaskListMessages.GetWorkers>(get => Sender.Tell(new TaskListMessages.Workers(_state.GetWorkerStats(get.TaskType))));
         Command<TaskListMessages.CancelAll>(CancelAll);
         Command<TaskListMessages.ResumeAll>(_ => ResumeAll());
-        Command<TaskCommands.List>(list => Sender.Tell(new TaskList(_state.Page(list))));
+        Command<TaskCommands.List>(list => Sender.Tell(new TaskList(_state.GetPage(list))));
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -67,20 +67,20 @@ internal sealed class TaskListActor : JournaledActor
     protected override object WriteFailedReply =>
         new Refusal(ErrorCodes.JournalFailed, "The task could not be persisted, and nothing was done. Check the disk or the database, then retry.");
 
-    private void Note(ITaskListEvent happened, TaskId id, bool isKnown)
+    private void PersistAndAcknowledge(ITaskListEvent evt, TaskId id, bool isKnown)
     {
         if (isKnown)
         {
-            Sender.Tell(new TaskListMessages.Noted(id));
+            Sender.Tell(new TaskListMessages.Acknowledged(id));
             return;
         }
 
         var replyTo = Sender;
-        PersistFor(replyTo, happened, written =>
+        PersistFor(replyTo, evt, written =>
         {
             _state = _state.Apply(written);
             SaveSnapshotEvery(SnapshotEvery, () => _state);
-            replyTo.Tell(new TaskListMessages.Noted(id));
+            replyTo.Tell(new TaskListMessages.Acknowledged(id));
         });
     }
 

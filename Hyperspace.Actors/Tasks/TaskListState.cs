@@ -6,14 +6,14 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tasks;
 
 /// <summary>A worker's number of runs and successes for one task type.</summary>
-internal readonly record struct WorkerRecord(int Successes, int Runs)
+internal readonly record struct WorkerStats(int Successes, int Runs)
 {
     /// <summary>Adds the runs and successes of two values.</summary>
-    public static WorkerRecord operator +(WorkerRecord a, WorkerRecord b) => new(a.Successes + b.Successes, a.Runs + b.Runs);
+    public static WorkerStats operator +(WorkerStats a, WorkerStats b) => new(a.Successes + b.Successes, a.Runs + b.Runs);
 }
 
 /// <summary>A worker's runs and successes within one task.</summary>
-internal sealed record WorkerOutcome(string TaskType, ToolId Worker, WorkerRecord Record);
+internal sealed record WorkerOutcome(string TaskType, ToolId Worker, WorkerStats Record);
 
 /// <summary>A task list event that is persisted to the journal.</summary>
 internal interface ITaskListEvent;
@@ -38,28 +38,28 @@ internal sealed record TaskListState
     public ImmutableSortedDictionary<long, TaskEntry> Tasks { get; init; } = ImmutableSortedDictionary<long, TaskEntry>.Empty;
 
     /// <summary>The position of each task in <see cref="Tasks"/>.</summary>
-    public ImmutableDictionary<TaskId, long> Places { get; init; } = ImmutableDictionary<TaskId, long>.Empty;
+    public ImmutableDictionary<TaskId, long> Positions { get; init; } = ImmutableDictionary<TaskId, long>.Empty;
 
     /// <summary>The worker statistics, by task type and worker.</summary>
-    public ImmutableDictionary<(string TaskType, ToolId Worker), WorkerRecord> Workers { get; init; } =
-        ImmutableDictionary<(string, ToolId), WorkerRecord>.Empty;
+    public ImmutableDictionary<(string TaskType, ToolId Worker), WorkerStats> Workers { get; init; } =
+        ImmutableDictionary<(string, ToolId), WorkerStats>.Empty;
 
     /// <summary>The tasks that have not ended.</summary>
     public IEnumerable<TaskEntry> Open => Tasks.Values.Where(task => task.EndedAt is null);
 
     /// <summary>Returns the state after applying an event.</summary>
-    public TaskListState Apply(ITaskListEvent happened) =>
-        happened switch
+    public TaskListState Apply(ITaskListEvent evt) =>
+        evt switch
         {
-            TaskListEvents.Listed listed => Places.ContainsKey(listed.Id) ? this : Add(listed),
+            TaskListEvents.Listed listed => Positions.ContainsKey(listed.Id) ? this : Add(listed),
             TaskListEvents.Closed closed => Close(closed),
-            _ => throw new InvalidOperationException($"Unexpected task list event: {happened.GetType().Name}."),
+            _ => throw new InvalidOperationException($"Unexpected task list event: {evt.GetType().Name}."),
         };
 
     /// <summary>Returns a page of tasks, newest first.</summary>
-    public IReadOnlyList<TaskEntry> Page(TaskCommands.List list)
+    public IReadOnlyList<TaskEntry> GetPage(TaskCommands.List list)
     {
-        var before = list.Before is { } id ? Places.GetValueOrDefault(id, 0) : long.MaxValue;
+        var before = list.Before is { } id ? Positions.GetValueOrDefault(id, 0) : long.MaxValue;
         return
         [
             .. Tasks
@@ -71,23 +71,23 @@ internal sealed record TaskListState
     }
 
     /// <summary>Returns the statistics of each worker of a task type.</summary>
-    public IReadOnlyDictionary<ToolId, WorkerRecord> RecordsOf(string taskType) =>
+    public IReadOnlyDictionary<ToolId, WorkerStats> GetWorkerStats(string taskType) =>
         Workers.Where(w => w.Key.TaskType == taskType).ToDictionary(w => w.Key.Worker, w => w.Value);
 
     private TaskListState Add(TaskListEvents.Listed listed)
     {
-        var place = Tasks.IsEmpty ? 1 : Tasks.Keys.Last() + 1;
+        var position = Tasks.IsEmpty ? 1 : Tasks.Keys.Last() + 1;
         var entry = new TaskEntry(listed.Id, WorkStatus.Working, listed.TaskType, listed.SessionId, listed.At, null);
-        var (tasks, places) = (Tasks.Add(place, entry), Places.Add(listed.Id, place));
-        if (tasks.Count > TaskLimits.Remembered && tasks.FirstOrDefault(t => t.Value.EndedAt is not null) is { Value: { } oldest, Key: var at })
+        var (tasks, positions) = (Tasks.Add(position, entry), Positions.Add(listed.Id, position));
+        if (tasks.Count > TaskLimits.MaxListedTasks && tasks.FirstOrDefault(t => t.Value.EndedAt is not null) is { Value: { } oldest, Key: var at })
         {
-            (tasks, places) = (tasks.Remove(at), places.Remove(oldest.Id));
+            (tasks, positions) = (tasks.Remove(at), positions.Remove(oldest.Id));
         }
 
         return this with
         {
             Tasks = tasks,
-            Places = places,
+            Positions = positions,
         };
     }
 
@@ -101,11 +101,11 @@ internal sealed record TaskListState
             workers = workers.RemoveRange(workers.OrderBy(w => w.Value.Runs).Take(MaxWorkers / 4).Select(w => w.Key));
         }
 
-        return Places.TryGetValue(closed.Id, out var place)
+        return Positions.TryGetValue(closed.Id, out var position)
             ? this with
             {
                 Workers = workers,
-                Tasks = Tasks.SetItem(place, Tasks[place] with { Status = closed.Status, EndedAt = closed.At }),
+                Tasks = Tasks.SetItem(position, Tasks[position] with { Status = closed.Status, EndedAt = closed.At }),
             }
             : this with
             {

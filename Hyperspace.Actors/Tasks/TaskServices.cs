@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Tasks;
 /// <summary>The peer services that tasks depend on.</summary>
 internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvider Time)
 {
-    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan SessionAskTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Sends a request to a registered actor and returns its reply. A timeout is returned as a refusal.</summary>
     public async Task<object> AskAsync<TKey>(object message, TimeSpan timeout)
@@ -32,8 +32,8 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvide
     }
 
     /// <summary>Sends a request to a session and returns its reply.</summary>
-    public Task<object> AskSessionAsync(ISessionMessage message) => AskAsync<ActorKeys.Sessions>(message, SessionTimeout);
+    public Task<object> AskSessionAsync(ISessionMessage message) => AskAsync<ActorKeys.Sessions>(message, SessionAskTimeout);
 
     /// <summary>Returns the id of the session that holds a task's budget.</summary>
-    public static SessionId SessionOf(TaskId task) => new($"ses_{task}");
+    public static SessionId GetSessionId(TaskId task) => new($"ses_{task}");
 }

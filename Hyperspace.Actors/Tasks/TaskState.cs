@@ -34,7 +34,7 @@ internal sealed record StepState(
     public ulong? PriceMicro { get; init; }
 
     /// <summary>The workers that failed this step and are avoided on retries.</summary>
-    public ImmutableHashSet<ToolId> Failed { get; init; } = [];
+    public ImmutableHashSet<ToolId> FailedWorkers { get; init; } = [];
 
     /// <summary>The worker and the success flag of each attempt that was executed.</summary>
     public ImmutableList<(ToolId Worker, bool Ok)> Outcomes { get; init; } = [];
@@ -59,11 +59,11 @@ internal sealed record TaskState
     public Amount? Spent { get; init; }
 
     /// <summary>Returns the plan for a request, or a refusal if the plan is invalid.</summary>
-    public static (StepPlan? Plan, Refusal? Refusal) PlanOf(TaskRequest request, Currency currency)
+    public static (StepPlan? Plan, Refusal? Refusal) ParsePlan(TaskRequest request, Currency currency)
     {
         if (request.Plan is null)
         {
-            return (StepPlan.Of(request.TaskType, """{"$from":"input"}"""), null);
+            return (StepPlan.CreateSingleStep(request.TaskType, """{"$from":"input"}"""), null);
         }
 
         var (plan, refusal) = PlanReader.Read(request.Plan, currency, request.Lineage.Path.Count);
@@ -76,12 +76,12 @@ internal sealed record TaskState
     }
 
     /// <summary>Returns the state after applying an event.</summary>
-    public static TaskState Apply(TaskState? state, ITaskEvent happened) =>
-        (state, happened) switch
+    public static TaskState Apply(TaskState? state, ITaskEvent evt) =>
+        (state, evt) switch
         {
-            (null, TaskEvents.Begun begun) => new TaskState { Begun = begun, Steps = StepsOf(begun) },
-            (null, _) => throw new InvalidOperationException($"Invalid task journal: unexpected first event {happened.GetType().Name}."),
-            (_, TaskEvents.StepStarted started) => state.With(started.StepId, step =>
+            (null, TaskEvents.Begun begun) => new TaskState { Begun = begun, Steps = CreateSteps(begun) },
+            (null, _) => throw new InvalidOperationException($"Invalid task journal: unexpected first event {evt.GetType().Name}."),
+            (_, TaskEvents.StepStarted started) => state.UpdateStep(started.StepId, step =>
                 step with
                 {
                     Status = WorkStatus.Working,
@@ -91,47 +91,47 @@ internal sealed record TaskState
                     PriceMicro = started.PriceMicro,
                 }
             ),
-            (_, TaskEvents.StepEnded ended) => state.With(ended.StepId, step => After(step, ended)),
+            (_, TaskEvents.StepEnded ended) => state.UpdateStep(ended.StepId, step => ApplyStepEnded(step, ended)),
             (_, TaskEvents.Ended ended) => state with { Ended = ended },
             (_, TaskEvents.Settled settled) => state with { Spent = settled.Spent },
-            _ => throw new InvalidOperationException($"Unexpected task event: {happened.GetType().Name}."),
+            _ => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
         };
 
     /// <summary>Returns the steps that can start now. Returns no steps after a step has failed, because their cost would be wasted.</summary>
-    public IEnumerable<StepState> Ready() =>
+    public IEnumerable<StepState> GetReadySteps() =>
         Ended is not null || Steps.Exists(step => step.Status == WorkStatus.Failed)
             ? []
             : Steps
-                .Where(step => step.Status == WorkStatus.Waiting && step.Step.After.All(id => Find(id).Status == WorkStatus.Completed))
-                .Take(TaskLimits.StepsAtOnce - Running().Count());
+                .Where(step => step.Status == WorkStatus.Waiting && step.Step.After.All(id => GetStep(id).Status == WorkStatus.Completed))
+                .Take(TaskLimits.MaxConcurrentSteps - GetRunningSteps().Count());
 
     /// <summary>Returns the steps that are running.</summary>
-    public IEnumerable<StepState> Running() => Steps.Where(step => step.Status == WorkStatus.Working);
+    public IEnumerable<StepState> GetRunningSteps() => Steps.Where(step => step.Status == WorkStatus.Working);
 
     /// <summary>Returns the event that ends the task now, or null if the task continues or has already ended.</summary>
-    public TaskEvents.Ended? End(DateTimeOffset now) =>
-        Ended is not null || Running().Any() || Ready().Any() ? null
+    public TaskEvents.Ended? DecideEnd(DateTimeOffset now) =>
+        Ended is not null || GetRunningSteps().Any() || GetReadySteps().Any() ? null
         : Steps.Find(step => step.Status == WorkStatus.Failed) is { } failed
             ? new TaskEvents.Ended(WorkStatus.Failed, Begun.Request.Plan is null ? failed.Error : $"{failed.Error} (step '{failed.Step.Id}')", now)
         : new TaskEvents.Ended(WorkStatus.Completed, null, now);
 
     /// <summary>Returns the step with the given id.</summary>
-    public StepState Find(string id) => Steps.Find(step => step.Step.Id == id) ?? throw new InvalidOperationException($"The plan has no step '{id}'.");
+    public StepState GetStep(string id) => Steps.Find(step => step.Step.Id == id) ?? throw new InvalidOperationException($"The plan has no step '{id}'.");
 
     /// <summary>Returns the JSON text that a reference resolves to: a step's output or the task's input.</summary>
-    public string OutputOf(string id) => id == StepInput.OfTask ? Begun.Request.Input : Find(id).Output ?? "null";
+    public string GetStepOutput(string id) => id == StepInput.TaskInputId ? Begun.Request.Input : GetStep(id).Output ?? "null";
 
     /// <summary>
     /// Returns the task's output as JSON text, or null if no step completed. For a completed task, this is the output of its final step, or an object keyed by
     /// step id if there are several final steps. For any other task, this is an object with the output of every completed step.
     /// </summary>
-    public string? Output()
+    public string? GetOutput()
     {
         var plan = new StepPlan([.. Steps.Select(step => step.Step)]);
         List<StepState> done =
         [
             .. Steps.Where(step =>
-                step.Status == WorkStatus.Completed && (Ended?.Status != WorkStatus.Completed || plan.Last.Any(last => last.Id == step.Step.Id))
+                step.Status == WorkStatus.Completed && (Ended?.Status != WorkStatus.Completed || plan.FinalSteps.Any(last => last.Id == step.Step.Id))
             ),
         ];
         return done switch
@@ -145,35 +145,35 @@ internal sealed record TaskState
     /// <summary>The final cost if the task is settled, or otherwise the sum of the step costs known so far.</summary>
     public Amount Cost => Spent ?? Steps.Aggregate(Amount.Zero(Begun.Budget.Currency), (sum, step) => sum + step.Cost);
 
-    private static ImmutableList<StepState> StepsOf(TaskEvents.Begun begun)
+    private static ImmutableList<StepState> CreateSteps(TaskEvents.Begun begun)
     {
-        var (plan, refusal) = PlanOf(begun.Request, begun.Budget.Currency);
+        var (plan, refusal) = ParsePlan(begun.Request, begun.Budget.Currency);
         return plan is null
             ? throw new InvalidOperationException($"A persisted plan could not be parsed: {refusal!.Message}")
             : [.. plan.Steps.Select(step => new StepState(step, WorkStatus.Waiting, 0, 0, null, null, null, null, Amount.Zero(begun.Budget.Currency)))];
     }
 
-    private static StepState After(StepState step, TaskEvents.StepEnded ended)
+    private static StepState ApplyStepEnded(StepState step, TaskEvents.StepEnded ended)
     {
-        var failures = step.Failures + (ended.End == StepEnd.Failed ? 1 : 0);
-        var isOver = ended.End == StepEnd.Final || failures >= step.Step.Tries;
-        var hasTried = ended.End is StepEnd.Done or StepEnd.Failed && step.Worker is not null;
+        var failures = step.Failures + (ended.End == StepOutcome.Failed ? 1 : 0);
+        var isExhausted = ended.End == StepOutcome.Fatal || failures >= step.Step.Tries;
+        var hasTried = ended.End is StepOutcome.Done or StepOutcome.Failed && step.Worker is not null;
         return step with
         {
             Status =
-                ended.End == StepEnd.Done ? WorkStatus.Completed
-                : isOver ? WorkStatus.Failed
+                ended.End == StepOutcome.Done ? WorkStatus.Completed
+                : isExhausted ? WorkStatus.Failed
                 : WorkStatus.Waiting,
             Failures = failures,
             Output = ended.Output,
             Error = ended.Error,
             Cost = step.Cost + ended.Cost,
-            Failed = ended.End == StepEnd.Failed && step.Worker is { } failed ? step.Failed.Add(failed) : step.Failed,
-            Outcomes = hasTried ? step.Outcomes.Add((step.Worker!.Value, ended.End == StepEnd.Done)) : step.Outcomes,
+            FailedWorkers = ended.End == StepOutcome.Failed && step.Worker is { } failed ? step.FailedWorkers.Add(failed) : step.FailedWorkers,
+            Outcomes = hasTried ? step.Outcomes.Add((step.Worker!.Value, ended.End == StepOutcome.Done)) : step.Outcomes,
         };
     }
 
-    private TaskState With(string stepId, Func<StepState, StepState> change)
+    private TaskState UpdateStep(string stepId, Func<StepState, StepState> change)
     {
         var at = Steps.FindIndex(step => step.Step.Id == stepId);
         return this with { Steps = Steps.SetItem(at, change(Steps[at])) };

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Tasks;
 /// </summary>
 internal sealed class TasksActor : HandlerActor, IWithTimers
 {
-    private const int MaxId = 64;
+    private const int MaxIdLength = 64;
     private readonly ModelPlanner? _planner;
     private static readonly TimeSpan ResumeInterval = TimeSpan.FromMinutes(1);
 
@@ -23,13 +23,13 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
         _planner = planner;
         Receive<ITaskMessage>(message =>
         {
-            if (message.TaskId.Value is { Length: >= 1 and <= MaxId } id && id.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
+            if (message.TaskId.Value is { Length: >= 1 and <= MaxIdLength } id && id.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
             {
                 tasks.Forward(message);
             }
             else
             {
-                Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid task id: expected 1 to {MaxId} characters from A-Z a-z 0-9 _ -. Use the id returned by recursive.run."));
+                Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid task id: expected 1 to {MaxIdLength} characters from A-Z a-z 0-9 _ -. Use the id returned by recursive.run."));
             }
         });
         Receive<TaskCommands.Plan>(plan =>
@@ -45,7 +45,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
                 .PipeTo(
                     Sender,
                     Self,
-                    success: answer => answer,
+                    success: result => result,
                     failure: e => new Refusal(ErrorCodes.Internal, $"Planning failed with an internal error: {e.Message}")
                 );
         });

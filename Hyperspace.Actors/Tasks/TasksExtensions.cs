@@ -46,7 +46,7 @@ public static class TasksExtensions
                         registry,
                         services.Time
                     );
-                    var (budget, calls) = (new TaskBudget(services), new StepCalls(services, new WorkerSearch(services, network)));
+                    var (budget, calls) = (new TaskBudget(services), new StepExecutor(services, new WorkerSearch(services, network)));
                     return id => ActorProps.Create(() => new TaskActor(id, services, budget, calls));
                 },
                 EntityExtensions.CreateIdExtractor<ITaskMessage>(message => message.TaskId.Value)
@@ -61,7 +61,7 @@ public static class TasksExtensions
                         : null;
                     registry.Register<ActorKeys.Tasks>(system.ActorOf(ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks"));
                     registry.Register<ActorKeys.Workers>(system.ActorOf(ActorProps.Create(() => new WorkersActor(services, network!, Random.Shared)), "workers"));
-                    network!.Handle();
+                    network!.RegisterHandlers();
                 }
             );
     }
@@ -71,8 +71,8 @@ public static class TasksExtensions
     {
         var id = new TaskId($"task_{Guid.CreateVersion7():N}");
         var unwritten = NewPersistenceIds.For(system);
-        unwritten.Add(TaskActor.JournalOf(id.Value));
-        unwritten.Add(SessionActor.GetPersistenceId(TaskServices.SessionOf(id).Value));
+        unwritten.Add(TaskActor.GetPersistenceId(id.Value));
+        unwritten.Add(SessionActor.GetPersistenceId(TaskServices.GetSessionId(id).Value));
         return id;
     }
 

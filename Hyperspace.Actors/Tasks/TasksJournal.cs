@@ -19,7 +19,7 @@ internal static class TasksJournal
                 m.Attempt,
                 m.HasWorker ? new ToolId(m.Worker) : null,
                 m.Input,
-                Time(m.AtTicks)
+                FromTicks(m.AtTicks)
             )
             {
                 PriceMicro = m.HasPriceMicro ? m.PriceMicro : null,
@@ -27,16 +27,16 @@ internal static class TasksJournal
             .Map<TaskEvents.StepEnded, StepEndedV1>("task-step-ended:1", ToMessage, m => new TaskEvents.StepEnded(
                 m.StepId,
                 m.Attempt,
-                (StepEnd)m.End,
+                (StepOutcome)m.End,
                 m.HasOutput ? m.Output : null,
                 m.HasError ? m.Error : null,
                 new Amount(m.CostMicro, Currency.Parse(m.Currency)),
-                Time(m.AtTicks)
+                FromTicks(m.AtTicks)
             ))
             .Map<TaskEvents.Ended, TaskEndedV1>("task-ended:1", ToMessage, m => new TaskEvents.Ended(
                 (WorkStatus)m.Status,
                 m.HasError ? m.Error : null,
-                Time(m.AtTicks)
+                FromTicks(m.AtTicks)
             ))
             .Map<TaskEvents.Settled, TaskSettledV1>(
                 "task-settled:1",
@@ -62,11 +62,11 @@ internal static class TasksJournal
             MaxTasks = request.Lineage.MaxTasks,
             AtTicks = record.At.UtcTicks,
         };
-        Set(request.TaskType, value => message.TaskType = value);
-        Set(request.Plan, value => message.Plan = value);
-        Set(request.SessionId?.Value, value => message.SessionId = value);
-        Set(request.Context, value => message.Context = value);
-        Set(request.Traceparent, value => message.Traceparent = value);
+        SetIfNotNull(request.TaskType, value => message.TaskType = value);
+        SetIfNotNull(request.Plan, value => message.Plan = value);
+        SetIfNotNull(request.SessionId?.Value, value => message.SessionId = value);
+        SetIfNotNull(request.Context, value => message.Context = value);
+        SetIfNotNull(request.Traceparent, value => message.Traceparent = value);
         return message;
     }
 
@@ -87,7 +87,7 @@ internal static class TasksJournal
             Lineage = new TaskLineage([.. m.Path], m.MaxTasks, m.IsPrivate),
             Traceparent = m.HasTraceparent ? m.Traceparent : null,
         };
-        return new TaskEvents.Begun(new TaskId(m.Id), request, budget, Time(m.AtTicks));
+        return new TaskEvents.Begun(new TaskId(m.Id), request, budget, FromTicks(m.AtTicks));
     }
 
     private static StepStartedV1 ToMessage(TaskEvents.StepStarted record)
@@ -99,7 +99,7 @@ internal static class TasksJournal
             Input = record.Input,
             AtTicks = record.At.UtcTicks,
         };
-        Set(record.Worker?.Value, value => message.Worker = value);
+        SetIfNotNull(record.Worker?.Value, value => message.Worker = value);
         if (record.PriceMicro is { } price)
         {
             message.PriceMicro = price;
@@ -119,28 +119,28 @@ internal static class TasksJournal
             Currency = record.Cost.Currency.ToString(),
             AtTicks = record.At.UtcTicks,
         };
-        Set(record.Output, value => message.Output = value);
-        Set(record.Error, value => message.Error = value);
+        SetIfNotNull(record.Output, value => message.Output = value);
+        SetIfNotNull(record.Error, value => message.Error = value);
         return message;
     }
 
     private static TaskEndedV1 ToMessage(TaskEvents.Ended record)
     {
         var message = new TaskEndedV1 { Status = (int)record.Status, AtTicks = record.At.UtcTicks };
-        Set(record.Error, value => message.Error = value);
+        SetIfNotNull(record.Error, value => message.Error = value);
         return message;
     }
 
     private static TaskListedV1 ToMessage(TaskListEvents.Listed record)
     {
         var message = new TaskListedV1 { Id = record.Id.Value, AtTicks = record.At.UtcTicks };
-        Set(record.TaskType, value => message.TaskType = value);
-        Set(record.SessionId?.Value, value => message.SessionId = value);
+        SetIfNotNull(record.TaskType, value => message.TaskType = value);
+        SetIfNotNull(record.SessionId?.Value, value => message.SessionId = value);
         return message;
     }
 
     private static TaskListEvents.Listed ToRecord(TaskListedV1 m) =>
-        new(new TaskId(m.Id), m.HasTaskType ? m.TaskType : null, m.HasSessionId ? new SessionId(m.SessionId) : null, Time(m.AtTicks));
+        new(new TaskId(m.Id), m.HasTaskType ? m.TaskType : null, m.HasSessionId ? new SessionId(m.SessionId) : null, FromTicks(m.AtTicks));
 
     private static TaskClosedV1 ToMessage(TaskListEvents.Closed record) =>
         new()
@@ -155,8 +155,8 @@ internal static class TasksJournal
         new(
             new TaskId(m.Id),
             (WorkStatus)m.Status,
-            Time(m.AtTicks),
-            [.. m.Outcomes.Select(o => new WorkerOutcome(o.TaskType, new ToolId(o.Worker), new WorkerRecord(o.Successes, o.Runs)))]
+            FromTicks(m.AtTicks),
+            [.. m.Outcomes.Select(o => new WorkerOutcome(o.TaskType, new ToolId(o.Worker), new WorkerStats(o.Successes, o.Runs)))]
         );
 
     private static TaskListSnapshotV1 ToMessage(TaskListState state) =>
@@ -177,12 +177,12 @@ internal static class TasksJournal
         return closed with
         {
             Workers = closed.Workers.SetItems(
-                m.Outcomes.Select(o => KeyValuePair.Create((o.TaskType, new ToolId(o.Worker)), new WorkerRecord(o.Successes, o.Runs)))
+                m.Outcomes.Select(o => KeyValuePair.Create((o.TaskType, new ToolId(o.Worker)), new WorkerStats(o.Successes, o.Runs)))
             ),
         };
     }
 
-    private static WorkerOutcomeV1 ToMessage(string taskType, ToolId worker, WorkerRecord record) =>
+    private static WorkerOutcomeV1 ToMessage(string taskType, ToolId worker, WorkerStats record) =>
         new()
         {
             TaskType = taskType,
@@ -191,7 +191,7 @@ internal static class TasksJournal
             Runs = record.Runs,
         };
 
-    private static void Set(string? value, Action<string> set)
+    private static void SetIfNotNull(string? value, Action<string> set)
     {
         if (value is not null)
         {
@@ -199,5 +199,5 @@ internal static class TasksJournal
         }
     }
 
-    private static DateTimeOffset Time(long ticks) => new(ticks, TimeSpan.Zero);
+    private static DateTimeOffset FromTicks(long ticks) => new(ticks, TimeSpan.Zero);
 }

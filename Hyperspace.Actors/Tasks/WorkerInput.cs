@@ -33,7 +33,7 @@ internal static class WorkerInput
 
     private const string Lineage = "lineage";
 
-    private static readonly JsonSerializerOptions Names = new(JsonSerializerDefaults.Web)
+    private static readonly JsonSerializerOptions JsonOptions = new(JsonSerializerDefaults.Web)
     {
         RespectRequiredConstructorParameters = true,
         RespectNullableAnnotations = true,
@@ -49,41 +49,41 @@ internal static class WorkerInput
         """.ReplaceLineEndings("");
 
     /// <summary>Returns whether a tool can be called as a worker, which requires a <c>message</c> parameter.</summary>
-    public static bool IsTakenBy(string inputSchema) => PropertiesOf(inputSchema).Contains(Message);
+    public static bool IsSupportedBy(string inputSchema) => GetPropertyNames(inputSchema).Contains(Message);
 
     /// <summary>Builds the tool's parameters as JSON text.</summary>
     /// <param name="inputSchema">The tool's input schema.</param>
     /// <param name="input">The step's input as JSON text.</param>
     /// <param name="origin">The caller and task that the work belongs to.</param>
-    public static string Of(string inputSchema, string input, WorkOrigin origin)
+    public static string CreateParameters(string inputSchema, string input, WorkOrigin origin)
     {
-        var (node, known) = (StrictJson.ParseNode(input), PropertiesOf(inputSchema));
+        var (node, propertyNames) = (StrictJson.ParseNode(input), GetPropertyNames(inputSchema));
         var isText = node?.GetValueKind() == JsonValueKind.String;
         var parameters = new JsonObject { [Message] = isText ? node!.GetValue<string>() : input };
-        if (!isText && known.Contains(Data))
+        if (!isText && propertyNames.Contains(Data))
         {
             parameters[Data] = node;
         }
 
-        if (known.Contains(Task))
+        if (propertyNames.Contains(Task))
         {
-            parameters[Task] = JsonSerializer.SerializeToNode(origin, Names);
+            parameters[Task] = JsonSerializer.SerializeToNode(origin, JsonOptions);
         }
 
         return parameters.ToText();
     }
 
     /// <summary>Serializes a lineage as the context of a worker's session, so that tasks run in that session join the same task tree.</summary>
-    public static string ContextOf(TaskLineage lineage) => new JsonObject { [Lineage] = JsonSerializer.SerializeToNode(lineage, Names) }.ToJsonString();
+    public static string ToSessionContext(TaskLineage lineage) => new JsonObject { [Lineage] = JsonSerializer.SerializeToNode(lineage, JsonOptions) }.ToJsonString();
 
     /// <summary>Parses the lineage from a session's context. Returns <see cref="TaskLineage.None"/> if the context has no lineage.</summary>
-    public static TaskLineage LineageOf(string? context) =>
+    public static TaskLineage ParseLineage(string? context) =>
         context is not null && StrictJson.ParseNode(context) is JsonObject members && members[Lineage] is JsonObject lineage
             ? Read<TaskLineage>(lineage.ToJsonString()) ?? TaskLineage.None
             : TaskLineage.None;
 
     /// <summary>Parses the origin that a caller supplied. Returns null if the origin is missing or malformed.</summary>
-    public static WorkOrigin? OriginOf(string? json) => json is null ? null : Read<WorkOrigin>(json);
+    public static WorkOrigin? ParseOrigin(string? json) => json is null ? null : Read<WorkOrigin>(json);
 
     private static T? Read<T>(string json)
         where T : class
@@ -91,7 +91,7 @@ internal static class WorkerInput
         try
         {
             StrictJson.Parse(json).Dispose();
-            return JsonSerializer.Deserialize<T>(json, Names);
+            return JsonSerializer.Deserialize<T>(json, JsonOptions);
         }
         catch (JsonException)
         {
@@ -100,7 +100,7 @@ internal static class WorkerInput
     }
 
     // The schema comes from another peer and is untrusted.
-    private static HashSet<string> PropertiesOf(string inputSchema)
+    private static HashSet<string> GetPropertyNames(string inputSchema)
     {
         try
         {

@@ -59,7 +59,7 @@ internal static class RoutingSimulation
     private static (double First, double Last) SimulateRun(Rule rule, int agents, double dishonestShare, Random random)
     {
         var skill = Enumerable.Range(0, agents).Select(_ => 0.2 + (0.6 * random.NextDouble())).ToArray();
-        var (all, local) = (new WorkerRecord[agents], new Dictionary<(int Asker, int Agent), WorkerRecord>());
+        var (all, local) = (new WorkerStats[agents], new Dictionary<(int Asker, int Agent), WorkerStats>());
         var (first, last) = (0, 0);
         for (var task = 0; task < Tasks; task++)
         {
@@ -71,14 +71,14 @@ internal static class RoutingSimulation
             var chosen = candidates.MaxBy(i =>
                 rule switch
                 {
-                    Rule.Production => WorkerRanking.Expected(local.GetValueOrDefault((caller, i)), GetReputation(i)),
+                    Rule.Production => WorkerRanking.EstimateSuccessRate(local.GetValueOrDefault((caller, i)), GetReputation(i)),
                     Rule.Best => (all[i].Successes + 1.0) / (all[i].Runs + 2.0),
                     _ => skill[i],
                 }
             );
             var succeeded = random.NextDouble() < skill[chosen];
-            all[chosen] += new WorkerRecord(succeeded ? 1 : 0, 1);
-            local[(caller, chosen)] = local.GetValueOrDefault((caller, chosen)) + new WorkerRecord(succeeded ? 1 : 0, 1);
+            all[chosen] += new WorkerStats(succeeded ? 1 : 0, 1);
+            local[(caller, chosen)] = local.GetValueOrDefault((caller, chosen)) + new WorkerStats(succeeded ? 1 : 0, 1);
             first += succeeded && task < WindowSize ? 1 : 0;
             last += succeeded && task >= Tasks - WindowSize ? 1 : 0;
         }
@@ -97,6 +97,6 @@ internal static class RoutingSimulation
         var random = new Random(1);
         return Enumerable
             .Range(0, Runs * 10)
-            .Average(_ => Enumerable.Range(0, agents).Count(_ => random.NextDouble() >= BusyProbability && random.NextDouble() < TaskOffers.ChanceOf(agents)));
+            .Average(_ => Enumerable.Range(0, agents).Count(_ => random.NextDouble() >= BusyProbability && random.NextDouble() < TaskOffers.GetBidProbability(agents)));
     }
 }

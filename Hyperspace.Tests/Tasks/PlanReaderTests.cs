@@ -54,7 +54,7 @@ public class PlanReaderTests
             Currency.Usdc
         );
         Assert.Equal("a", Assert.Single(plan!.Steps[1].After));
-        Assert.Equal(["b"], plan.Last.Select(step => step.Id));
+        Assert.Equal(["b"], plan.FinalSteps.Select(step => step.Id));
     }
 
     [Theory]

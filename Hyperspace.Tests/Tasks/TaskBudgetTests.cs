@@ -34,7 +34,7 @@ public class TaskBudgetTests
     {
         public TaskEvents.Begun Begun { get; } = begun;
 
-        public SessionId Session { get; } = TaskServices.SessionOf(begun.Id);
+        public SessionId Session { get; } = TaskServices.GetSessionId(begun.Id);
 
         public bool IsOpen { get; set; }
 
@@ -108,9 +108,9 @@ public class TaskBudgetTests
 
         private void Fund(Node task)
         {
-            if (Send(TaskBudget.Reservation(task.Begun)!))
+            if (Send(TaskBudget.CreateReserveCommand(task.Begun)!))
             {
-                task.IsOpen = Send(TaskBudget.Opening(task.Begun));
+                task.IsOpen = Send(TaskBudget.CreateBeginCommand(task.Begun));
                 _tasks.Add(task);
             }
         }
@@ -132,7 +132,7 @@ public class TaskBudgetTests
             var session = _sessions[task.Session];
             if (session.Reserved.IsZero && !task.IsSettled)
             {
-                task.IsSettled = Send(TaskBudget.Settlement(task.Begun, session.Spent, Step(session.Spent))!);
+                task.IsSettled = Send(TaskBudget.CreateCommitCommand(task.Begun, session.Spent, Step(session.Spent))!);
                 Assert.True(task.IsSettled);
             }
         }

@@ -15,12 +15,12 @@ namespace Hyperspace.Actors.Tasks.Plans;
 /// </summary>
 internal sealed class ModelPlanner(IChatClient model, TaskServices services) : IDisposable
 {
-    private const int Rounds = 2;
+    private const int MaxAttempts = 2;
     private const int MaxOutputTokens = 4_096;
     private const int MaxWorkers = 32;
-    private const int MaxDescription = 200;
+    private const int MaxDescriptionLength = 200;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan RoundTimeout = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(120);
 
     private const string Instructions = """
         You plan a task for several agents. Respond with JSON only: {"steps":[…]}, with 1 to 8 steps.
@@ -35,26 +35,26 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
     public async Task<object> PlanAsync(string input)
     {
         var discover = new ToolCommands.Discover(null, [WorkerTags.Agent], null, null, MaxWorkers, SearchTimeout) { MinScore = 0 };
-        if (await services.AskAsync<ActorKeys.Tools>(discover, SearchTimeout * 3).ConfigureAwait(false) is var answer && answer is not DiscoveryResult found)
+        if (await services.AskAsync<ActorKeys.Tools>(discover, SearchTimeout * 3).ConfigureAwait(false) is var reply && reply is not DiscoveryResult found)
         {
-            return answer;
+            return reply;
         }
 
-        var talk = new List<ChatMessage>
+        var messages = new List<ChatMessage>
         {
             new(ChatRole.System, Instructions),
             new(
                 ChatRole.User,
-                $"<workers>\n{WorkersOf(found.Tools)}</workers>\n<task>\n{input.Replace("</task>", "", StringComparison.OrdinalIgnoreCase)}\n</task>"
+                $"<workers>\n{FormatWorkers(found.Tools)}</workers>\n<task>\n{input.Replace("</task>", "", StringComparison.OrdinalIgnoreCase)}\n</task>"
             ),
         };
-        var wrong = new Refusal(ErrorCodes.ToolFailed, "");
-        for (var round = 0; round < Rounds; round++)
+        var lastError = new Refusal(ErrorCodes.ToolFailed, "");
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            string said;
+            string planJson;
             try
             {
-                said = await AskAsync(talk).ConfigureAwait(false);
+                planJson = await RequestPlanAsync(messages).ConfigureAwait(false);
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
@@ -64,27 +64,27 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
                 );
             }
 
-            var (plan, refusal) = PlanReader.Read(said, Currency.Usdc);
+            var (plan, refusal) = PlanReader.Read(planJson, Currency.Usdc);
             if (plan is not null)
             {
-                return new TaskPlanned(said);
+                return new TaskPlanned(planJson);
             }
 
-            wrong = refusal!;
-            talk.Add(new ChatMessage(ChatRole.Assistant, said));
-            talk.Add(new ChatMessage(ChatRole.User, $"The plan is invalid: {wrong.Message} Respond with the complete corrected plan."));
+            lastError = refusal!;
+            messages.Add(new ChatMessage(ChatRole.Assistant, planJson));
+            messages.Add(new ChatMessage(ChatRole.User, $"The plan is invalid: {lastError.Message} Respond with the complete corrected plan."));
         }
 
         return new Refusal(
             ErrorCodes.ToolFailed,
-            $"The model returned an invalid plan: {wrong.Message} Provide a plan, or omit the plan to run the task as a single step."
+            $"The model returned an invalid plan: {lastError.Message} Provide a plan, or omit the plan to run the task as a single step."
         );
     }
 
     public void Dispose() => model.Dispose();
 
     /// <summary>Formats the workers for the prompt, with one line per task type.</summary>
-    private static string WorkersOf(IReadOnlyList<DiscoveredTool> workers)
+    private static string FormatWorkers(IReadOnlyList<DiscoveredTool> workers)
     {
         var text = new StringBuilder();
         foreach (
@@ -96,25 +96,25 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
         )
         {
             var first = type.First().Worker.Definition;
-            var about = Truncation
-                .ToLength(first.Description, MaxDescription)
+            var description = Truncation
+                .ToLength(first.Description, MaxDescriptionLength)
                 .ReplaceLineEndings(" ")
                 .Replace("</workers>", "", StringComparison.OrdinalIgnoreCase);
-            text.Append(type.Key, WorkerTags.TypePrefix.Length, type.Key.Length - WorkerTags.TypePrefix.Length).Append(": ").Append(about).Append('\n');
+            text.Append(type.Key, WorkerTags.TypePrefix.Length, type.Key.Length - WorkerTags.TypePrefix.Length).Append(": ").Append(description).Append('\n');
         }
 
         return text.ToString();
     }
 
-    private async Task<string> AskAsync(List<ChatMessage> talk)
+    private async Task<string> RequestPlanAsync(List<ChatMessage> messages)
     {
-        using var late = new CancellationTokenSource(RoundTimeout, services.Time);
+        using var timeout = new CancellationTokenSource(AttemptTimeout, services.Time);
         var options = new ChatOptions
         {
             Temperature = 0,
             MaxOutputTokens = MaxOutputTokens,
             ResponseFormat = ChatResponseFormat.Json,
         };
-        return (await model.GetResponseAsync(talk, options, late.Token).ConfigureAwait(false)).Text;
+        return (await model.GetResponseAsync(messages, options, timeout.Token).ConfigureAwait(false)).Text;
     }
 }

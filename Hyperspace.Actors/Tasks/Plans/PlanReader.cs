@@ -12,23 +12,23 @@ namespace Hyperspace.Actors.Tasks.Plans;
 internal static class PlanReader
 {
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
-    private static readonly string[] PlanNames = ["steps"];
-    private static readonly string[] StepNames = ["id", "taskType", "tool", "plan", "input", "after", "budget", "tries", "output"];
+    private static readonly string[] PlanFields = ["steps"];
+    private static readonly string[] StepFields = ["id", "taskType", "tool", "plan", "input", "after", "budget", "tries", "output"];
 
     /// <summary>Parses a plan from JSON text. Returns the plan, or a refusal that describes the error.</summary>
     /// <param name="json">A JSON object with a <c>steps</c> array.</param>
     /// <param name="currency">The currency of the plan's budgets.</param>
-    /// <param name="level">The nesting depth of the task, where 0 is a root task.</param>
-    public static (StepPlan? Plan, Refusal? Refusal) Read(string json, Currency currency, int level = 0)
+    /// <param name="depth">The nesting depth of the task, where 0 is a root task.</param>
+    public static (StepPlan? Plan, Refusal? Refusal) Read(string json, Currency currency, int depth = 0)
     {
-        if (Encoding.UTF8.GetByteCount(json) > TaskLimits.InputBytes)
+        if (Encoding.UTF8.GetByteCount(json) > TaskLimits.MaxInputBytes)
         {
-            return (null, new Refusal(ErrorCodes.TooLarge, $"The plan exceeds the maximum of {TaskLimits.InputBytes} bytes."));
+            return (null, new Refusal(ErrorCodes.TooLarge, $"The plan exceeds the maximum of {TaskLimits.MaxInputBytes} bytes."));
         }
 
         try
         {
-            return (PlanOf(StrictJson.ParseNode(json, Strict), currency, level, "plan"), null);
+            return (ReadPlan(StrictJson.ParseNode(json, Strict), currency, depth, "plan"), null);
         }
         catch (JsonException e)
         {
@@ -36,62 +36,62 @@ internal static class PlanReader
         }
     }
 
-    private static StepPlan PlanOf(JsonNode? node, Currency currency, int level, string at)
+    private static StepPlan ReadPlan(JsonNode? node, Currency currency, int depth, string path)
     {
-        if (level >= TaskLimits.Levels)
+        if (depth >= TaskLimits.MaxDepth)
         {
-            throw new JsonException($"{at} exceeds the maximum nesting depth of {TaskLimits.Levels} levels.");
+            throw new JsonException($"{path} exceeds the maximum nesting depth of {TaskLimits.MaxDepth} levels.");
         }
 
-        var plan = node as JsonObject ?? throw new JsonException($"{at} must be an object with \"steps\".");
-        Refuse(plan, PlanNames, at);
-        if (plan["steps"] is not JsonArray { Count: >= 1 and <= TaskLimits.Steps } steps)
+        var plan = node as JsonObject ?? throw new JsonException($"{path} must be an object with \"steps\".");
+        RejectUnknownFields(plan, PlanFields, path);
+        if (plan["steps"] is not JsonArray { Count: >= 1 and <= TaskLimits.MaxSteps } steps)
         {
-            throw new JsonException($"{at}.steps must be a list of 1 to {TaskLimits.Steps} steps.");
+            throw new JsonException($"{path}.steps must be a list of 1 to {TaskLimits.MaxSteps} steps.");
         }
 
-        var read = steps.Select((step, i) => StepOf(step, currency, level, $"{at}.steps[{i}]")).ToImmutableArray();
-        CheckOrder(read, at);
+        var read = steps.Select((step, i) => ReadStep(step, currency, depth, $"{path}.steps[{i}]")).ToImmutableArray();
+        ValidateDependencies(read, path);
         return new StepPlan(read);
     }
 
-    private static PlanStep StepOf(JsonNode? node, Currency currency, int level, string at)
+    private static PlanStep ReadStep(JsonNode? node, Currency currency, int depth, string path)
     {
-        var step = node as JsonObject ?? throw new JsonException($"{at} must be an object.");
-        Refuse(step, StepNames, at);
-        var id = TextOf(step, "id", at) ?? throw new JsonException($"{at}.id is missing. Give each step an id, such as \"find\".");
-        if (id.Length > 64 || id == StepInput.OfTask || !id.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
+        var step = node as JsonObject ?? throw new JsonException($"{path} must be an object.");
+        RejectUnknownFields(step, StepFields, path);
+        var id = ReadString(step, "id", path) ?? throw new JsonException($"{path}.id is missing. Give each step an id, such as \"find\".");
+        if (id.Length > 64 || id == StepInput.TaskInputId || !id.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
         {
-            throw new JsonException($"{at}.id must have 1 to 64 characters from A-Z a-z 0-9 _ - and must not be \"{StepInput.OfTask}\".");
+            throw new JsonException($"{path}.id must have 1 to 64 characters from A-Z a-z 0-9 _ - and must not be \"{StepInput.TaskInputId}\".");
         }
 
-        var (kind, work) = WorkOf(step, currency, level, at);
-        var input = step.TryGetPropertyValue("input", out var given) ? given : new JsonObject { ["$from"] = StepInput.OfTask };
+        var (kind, work) = ReadTarget(step, currency, depth, path);
+        var input = step.TryGetPropertyValue("input", out var given) ? given : new JsonObject { ["$from"] = StepInput.TaskInputId };
         var after = step["after"] switch
         {
             null => [],
-            JsonArray ids => ids.Select(i => i is JsonValue v && v.TryGetValue<string>(out var text) ? text : throw BadAfter(at)),
-            _ => throw BadAfter(at),
+            JsonArray ids => ids.Select(i => i is JsonValue v && v.TryGetValue<string>(out var text) ? text : throw InvalidAfterError(path)),
+            _ => throw InvalidAfterError(path),
         };
-        var needs = StepInput.StepsOf(input).Concat(kind == StepKind.Plan ? PlanReferences(step["plan"]) : []).Where(i => i != StepInput.OfTask);
+        var dependencies = StepInput.GetReferencedSteps(input).Concat(kind == StepKind.Plan ? GetPlanReferences(step["plan"]) : []).Where(i => i != StepInput.TaskInputId);
         return new PlanStep(
             id,
             kind,
             work,
             input?.ToJsonString() ?? "null",
-            [.. after.Concat(needs).Distinct(StringComparer.Ordinal)],
-            BudgetOf(step, currency, at),
-            NumberOf(step, "tries", 1, TaskLimits.Tries, at) ?? (kind == StepKind.Plan ? 1 : TaskLimits.Tries),
-            SchemaOf(step, at)
+            [.. after.Concat(dependencies).Distinct(StringComparer.Ordinal)],
+            ReadBudget(step, currency, path),
+            ReadInteger(step, "tries", 1, TaskLimits.MaxTries, path) ?? (kind == StepKind.Plan ? 1 : TaskLimits.MaxTries),
+            ReadOutputSchema(step, path)
         );
     }
 
-    private static (StepKind Kind, string Work) WorkOf(JsonObject step, Currency currency, int level, string at)
+    private static (StepKind Kind, string Work) ReadTarget(JsonObject step, Currency currency, int depth, string path)
     {
-        var (taskType, tool, plan) = (TextOf(step, "taskType", at), TextOf(step, "tool", at), step["plan"]);
+        var (taskType, tool, plan) = (ReadString(step, "taskType", path), ReadString(step, "tool", path), step["plan"]);
         if (new object?[] { taskType, tool, plan }.Count(w => w is not null) != 1)
         {
-            throw new JsonException($"{at} must specify exactly one of taskType, tool or plan.");
+            throw new JsonException($"{path} must specify exactly one of taskType, tool or plan.");
         }
 
         if (plan is null)
@@ -102,26 +102,26 @@ internal static class PlanReader
         // A plan that another step produces is validated when it becomes available.
         if (!IsReference(plan))
         {
-            PlanOf(plan, currency, level + 1, $"{at}.plan");
+            ReadPlan(plan, currency, depth + 1, $"{path}.plan");
         }
 
         return (StepKind.Plan, plan.ToJsonString());
     }
 
     // References inside a nested plan point to that plan's own steps. Only a plan that is itself a reference depends on a step of the outer plan.
-    private static IEnumerable<string> PlanReferences(JsonNode? plan) => IsReference(plan) ? StepInput.StepsOf(plan) : [];
+    private static IEnumerable<string> GetPlanReferences(JsonNode? plan) => IsReference(plan) ? StepInput.GetReferencedSteps(plan) : [];
 
     /// <summary>Returns whether a plan is a <c>$from</c> reference to another step's output.</summary>
     public static bool IsReference(JsonNode? node) => node is JsonObject { Count: 1 } reference && reference.ContainsKey("$from");
 
-    private static void CheckOrder(ImmutableArray<PlanStep> steps, string at)
+    private static void ValidateDependencies(ImmutableArray<PlanStep> steps, string path)
     {
         var ids = new HashSet<string>(StringComparer.Ordinal);
         foreach (var step in steps)
         {
             if (!ids.Add(step.Id))
             {
-                throw new JsonException($"{at} has two steps with the id '{step.Id}'.");
+                throw new JsonException($"{path} has two steps with the id '{step.Id}'.");
             }
         }
 
@@ -129,45 +129,45 @@ internal static class PlanReader
         {
             if (NameSuggestions.Validate(step.After, ids, "step") is { } unknown)
             {
-                throw new JsonException($"{at}, step '{step.Id}': {unknown}");
+                throw new JsonException($"{path}, step '{step.Id}': {unknown}");
             }
         }
 
         // Repeatedly remove the steps that depend on no remaining step. Steps in a cycle are never removed.
-        var left = steps.ToList();
-        while (left.RemoveAll(step => !step.After.Any(id => left.Exists(other => other.Id == id))) > 0) { }
+        var remaining = steps.ToList();
+        while (remaining.RemoveAll(step => !step.After.Any(id => remaining.Exists(other => other.Id == id))) > 0) { }
 
-        if (left.Count > 0)
+        if (remaining.Count > 0)
         {
-            throw new JsonException($"{at} has a dependency cycle among the steps {string.Join(", ", left.Select(s => $"'{s.Id}'"))}.");
+            throw new JsonException($"{path} has a dependency cycle among the steps {string.Join(", ", remaining.Select(s => $"'{s.Id}'"))}.");
         }
     }
 
-    private static void Refuse(JsonObject node, string[] known, string at)
+    private static void RejectUnknownFields(JsonObject node, string[] known, string path)
     {
-        if (NameSuggestions.Validate(node.Select(m => m.Key), known, "field", at + ".") is { } unknown)
+        if (NameSuggestions.Validate(node.Select(m => m.Key), known, "field", path + ".") is { } unknown)
         {
             throw new JsonException(unknown);
         }
     }
 
-    private static string? TextOf(JsonObject step, string name, string at) =>
+    private static string? ReadString(JsonObject step, string name, string path) =>
         step[name] switch
         {
             null => null,
             JsonValue value when value.TryGetValue<string>(out var text) && text.Length is >= 1 and <= 512 => text,
-            _ => throw new JsonException($"{at}.{name} must be a string of 1 to 512 characters."),
+            _ => throw new JsonException($"{path}.{name} must be a string of 1 to 512 characters."),
         };
 
-    private static int? NumberOf(JsonObject step, string name, int least, int most, string at) =>
+    private static int? ReadInteger(JsonObject step, string name, int min, int max, string path) =>
         step[name] switch
         {
             null => null,
-            JsonValue value when value.TryGetValue<int>(out var number) && number >= least && number <= most => number,
-            _ => throw new JsonException($"{at}.{name} must be an integer from {least} to {most}."),
+            JsonValue value when value.TryGetValue<int>(out var number) && number >= min && number <= max => number,
+            _ => throw new JsonException($"{path}.{name} must be an integer from {min} to {max}."),
         };
 
-    private static Amount? BudgetOf(JsonObject step, Currency currency, string at)
+    private static Amount? ReadBudget(JsonObject step, Currency currency, string path)
     {
         if (step["budget"] is not { } budget)
         {
@@ -177,10 +177,10 @@ internal static class PlanReader
         var error = "expected a number.";
         return budget.GetValueKind() == JsonValueKind.Number && Amount.TryParseJsonNumber(budget.ToJsonString(), currency, out var amount, out error)
             ? amount
-            : throw new JsonException($"{at}.budget: {error}");
+            : throw new JsonException($"{path}.budget: {error}");
     }
 
-    private static string? SchemaOf(JsonObject step, string at)
+    private static string? ReadOutputSchema(JsonObject step, string path)
     {
         if (step["output"] is not { } schema)
         {
@@ -188,8 +188,8 @@ internal static class PlanReader
         }
 
         var text = schema.ToJsonString();
-        return JsonSchema.TryCompile(text, out _, out var error) ? text : throw new JsonException($"{at}.output is not a valid JSON Schema: {error}");
+        return JsonSchema.TryCompile(text, out _, out var error) ? text : throw new JsonException($"{path}.output is not a valid JSON Schema: {error}");
     }
 
-    private static JsonException BadAfter(string at) => new($"{at}.after must be a list of the ids of the steps that must complete first.");
+    private static JsonException InvalidAfterError(string path) => new($"{path}.after must be a list of the ids of the steps that must complete first.");
 }

@@ -11,14 +11,14 @@ namespace Hyperspace.Actors.Tasks.Plans;
 internal static class StepInput
 {
     /// <summary>The reserved id that refers to the task's input.</summary>
-    public const string OfTask = "input";
+    public const string TaskInputId = "input";
 
     private const string Reference = "$from";
     private const string Output = "output";
 
     /// <summary>Returns the step ids that an input references.</summary>
     /// <exception cref="JsonException">A reference is not a non-empty string.</exception>
-    public static IReadOnlySet<string> StepsOf(JsonNode? input)
+    public static IReadOnlySet<string> GetReferencedSteps(JsonNode? input)
     {
         var ids = new HashSet<string>(StringComparer.Ordinal);
         Visit(input, path => ids.Add(path.Split('.')[0]));
@@ -27,12 +27,12 @@ internal static class StepInput
 
     /// <summary>Replaces every reference in an input with its value. Returns a refusal if a reference cannot be resolved.</summary>
     /// <param name="input">The input as JSON text.</param>
-    /// <param name="outputOf">Returns a step's output as JSON text, given the step's id.</param>
-    public static (string? Json, Refusal? Refusal) Resolve(string input, Func<string, string> outputOf)
+    /// <param name="getOutput">Returns a step's output as JSON text, given the step's id.</param>
+    public static (string? Json, Refusal? Refusal) Resolve(string input, Func<string, string> getOutput)
     {
         try
         {
-            return (Replace(StrictJson.ParseNode(input), outputOf).ToText(), null);
+            return (Replace(StrictJson.ParseNode(input), getOutput).ToText(), null);
         }
         catch (KeyNotFoundException e)
         {
@@ -40,23 +40,23 @@ internal static class StepInput
         }
     }
 
-    private static JsonNode? Replace(JsonNode? node, Func<string, string> outputOf) =>
+    private static JsonNode? Replace(JsonNode? node, Func<string, string> getOutput) =>
         node switch
         {
-            JsonObject reference when PathOf(reference) is { } path => Find(path, outputOf),
-            JsonObject members => new JsonObject(members.Select(m => KeyValuePair.Create(m.Key, Replace(m.Value, outputOf)))),
-            JsonArray items => new JsonArray([.. items.Select(item => Replace(item, outputOf))]),
+            JsonObject reference when GetReferencePath(reference) is { } path => ResolvePath(path, getOutput),
+            JsonObject members => new JsonObject(members.Select(m => KeyValuePair.Create(m.Key, Replace(m.Value, getOutput)))),
+            JsonArray items => new JsonArray([.. items.Select(item => Replace(item, getOutput))]),
             _ => node?.DeepClone(),
         };
 
-    private static JsonNode? Find(string path, Func<string, string> outputOf)
+    private static JsonNode? ResolvePath(string path, Func<string, string> getOutput)
     {
         var names = path.Split('.');
-        var value = StrictJson.ParseNode(outputOf(names[0]));
+        var value = StrictJson.ParseNode(getOutput(names[0]));
 
         // "a.output.title" is equivalent to "a.title", unless the output itself has an "output" property.
-        var isNamed = names.Length > 1 && names[1] == Output && (value as JsonObject)?.ContainsKey(Output) != true;
-        foreach (var name in names.Skip(isNamed ? 2 : 1))
+        var hasOutputPrefix = names.Length > 1 && names[1] == Output && (value as JsonObject)?.ContainsKey(Output) != true;
+        foreach (var name in names.Skip(hasOutputPrefix ? 2 : 1))
         {
             value = value switch
             {
@@ -69,31 +69,31 @@ internal static class StepInput
         return value?.DeepClone();
     }
 
-    private static void Visit(JsonNode? node, Action<string> found)
+    private static void Visit(JsonNode? node, Action<string> onReference)
     {
         switch (node)
         {
-            case JsonObject reference when PathOf(reference) is { } path:
-                found(path);
+            case JsonObject reference when GetReferencePath(reference) is { } path:
+                onReference(path);
                 break;
             case JsonObject members:
                 foreach (var (_, value) in members)
                 {
-                    Visit(value, found);
+                    Visit(value, onReference);
                 }
 
                 break;
             case JsonArray items:
                 foreach (var item in items)
                 {
-                    Visit(item, found);
+                    Visit(item, onReference);
                 }
 
                 break;
         }
     }
 
-    private static string? PathOf(JsonObject node) =>
+    private static string? GetReferencePath(JsonObject node) =>
         node.Count != 1 || !node.TryGetPropertyValue(Reference, out var path) ? null
         : path is JsonValue value && value.TryGetValue<string>(out var text) && text.Length > 0 ? text
         : throw new JsonException($"Invalid {Reference}: expected a path to a step's output, such as {{\"{Reference}\":\"find.output.title\"}}.");

@@ -32,7 +32,7 @@ internal sealed record PlanStep(
     string Input,
     ImmutableArray<string> After,
     Amount? Budget = null,
-    int Tries = TaskLimits.Tries,
+    int Tries = TaskLimits.MaxTries,
     string? OutputSchema = null
 );
 
@@ -41,11 +41,11 @@ internal sealed record PlanStep(
 internal sealed record StepPlan(ImmutableArray<PlanStep> Steps)
 {
     /// <summary>The id of the single step of a task that has no plan.</summary>
-    public const string OnlyStep = "task";
+    public const string DefaultStepId = "task";
 
     /// <summary>Creates a plan that runs the whole task as one step.</summary>
-    public static StepPlan Of(string? taskType, string input) => new([new PlanStep(OnlyStep, StepKind.TaskType, taskType ?? "", input, [])]);
+    public static StepPlan CreateSingleStep(string? taskType, string input) => new([new PlanStep(DefaultStepId, StepKind.TaskType, taskType ?? "", input, [])]);
 
     /// <summary>The steps that no other step depends on. Their outputs form the task's output.</summary>
-    public IEnumerable<PlanStep> Last => Steps.Where(step => !Steps.Any(other => other.After.Contains(step.Id)));
+    public IEnumerable<PlanStep> FinalSteps => Steps.Where(step => !Steps.Any(other => other.After.Contains(step.Id)));
 }

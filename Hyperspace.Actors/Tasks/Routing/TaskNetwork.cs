@@ -23,22 +23,22 @@ namespace Hyperspace.Actors.Tasks.Routing;
 internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc rpc, ITrust trust, IReadOnlyActorRegistry registry, TimeProvider time)
 {
     private const int MaxOffers = 256;
-    private const int MaxProgress = 2048;
-    private const int MostWorkers = 4096;
-    private static readonly TimeSpan BidTime = TimeSpan.FromMilliseconds(400);
+    private const int MaxProgressLength = 2048;
+    private const int MaxAssumedWorkers = 4096;
+    private static readonly TimeSpan BidTimeout = TimeSpan.FromMilliseconds(400);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
-    private readonly ConcurrentDictionary<(TaskId Task, string Peer), int> _expected = new();
+    private readonly ConcurrentDictionary<(TaskId Task, string Peer), int> _progressSubscriptions = new();
     private readonly ConcurrentDictionary<string, Channel<DiscoveredTool>> _offers = new(StringComparer.Ordinal);
 
     /// <summary>The id of this peer.</summary>
-    public PeerId Self => identity.PeerId;
+    public PeerId LocalPeerId => identity.PeerId;
 
     /// <summary>Registers the RPC handlers for bids, progress reports and cancellations.</summary>
-    public void Handle()
+    public void RegisterHandlers()
     {
-        rpc.Handle(RpcMethods.TaskBid, TakeBidAsync);
-        rpc.Handle(RpcMethods.TaskProgress, TakeProgressAsync);
-        rpc.Handle(RpcMethods.TaskCancel, TakeCancelAsync);
+        rpc.Handle(RpcMethods.TaskBid, HandleBidAsync);
+        rpc.Handle(RpcMethods.TaskProgress, HandleProgressAsync);
+        rpc.Handle(RpcMethods.TaskCancel, HandleCancelAsync);
     }
 
     /// <summary>
@@ -47,10 +47,10 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="budget">The maximum price to pay.</param>
-    /// <param name="able">The number of known workers, or 0 if the number is unknown.</param>
-    public async Task<IReadOnlyList<DiscoveredTool>> OfferAsync(string taskType, Amount budget, int able)
+    /// <param name="workerCount">The number of known workers, or 0 if the number is unknown.</param>
+    public async Task<IReadOnlyList<DiscoveredTool>> OfferAsync(string taskType, Amount budget, int workerCount)
     {
-        var (id, bids) = (Guid.CreateVersion7().ToString("N"), Channel.CreateBounded<DiscoveredTool>(TaskOffers.WantedBids * 4));
+        var (id, bids) = (Guid.CreateVersion7().ToString("N"), Channel.CreateBounded<DiscoveredTool>(TaskOffers.TargetBids * 4));
         if (_offers.Count >= MaxOffers || !_offers.TryAdd(id, bids))
         {
             return [];
@@ -58,13 +58,13 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
 
         try
         {
-            for (var assumed = able > 0 ? able : MostWorkers; ; assumed /= TaskOffers.WantedBids)
+            for (var assumed = workerCount > 0 ? workerCount : MaxAssumedWorkers; ; assumed /= TaskOffers.TargetBids)
             {
                 Publish(id, taskType, budget, assumed);
-                using var over = new CancellationTokenSource(BidTime, time);
-                if (await TakeAsync(bids.Reader, over.Token).ConfigureAwait(false) is var taken && (taken.Count > 0 || assumed <= TaskOffers.WantedBids))
+                using var timeout = new CancellationTokenSource(BidTimeout, time);
+                if (await CollectBidsAsync(bids.Reader, timeout.Token).ConfigureAwait(false) is var received && (received.Count > 0 || assumed <= TaskOffers.TargetBids))
                 {
-                    return taken;
+                    return received;
                 }
             }
         }
@@ -75,14 +75,14 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     }
 
     /// <summary>Accepts a peer's progress reports for a task until the returned object is disposed. Reports without a subscription are ignored.</summary>
-    public IDisposable Expect(TaskId task, string peer)
+    public IDisposable SubscribeToProgress(TaskId task, string peer)
     {
-        _expected.AddOrUpdate((task, peer), 1, (_, count) => count + 1);
-        return new Expectation(() =>
+        _progressSubscriptions.AddOrUpdate((task, peer), 1, (_, count) => count + 1);
+        return new ProgressSubscription(() =>
         {
-            if (_expected.AddOrUpdate((task, peer), 0, (_, count) => count - 1) == 0)
+            if (_progressSubscriptions.AddOrUpdate((task, peer), 0, (_, count) => count - 1) == 0)
             {
-                _expected.TryRemove(KeyValuePair.Create((task, peer), 0));
+                _progressSubscriptions.TryRemove(KeyValuePair.Create((task, peer), 0));
             }
         });
     }
@@ -90,7 +90,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     /// <summary>Sends a bid for an offer to signal that a local agent is free.</summary>
     public Task BidAsync(VerifiedOffer offer, string tool, Amount price) =>
         SendAsync(
-            offer.Asker,
+            offer.Caller,
             RpcMethods.TaskBid,
             new TaskBid
             {
@@ -102,9 +102,9 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         );
 
     /// <summary>Sends a progress report to the task's caller.</summary>
-    public Task ReportAsync(PeerId asker, string taskId, string stepId, string progress) =>
+    public Task ReportProgressAsync(PeerId caller, string taskId, string stepId, string progress) =>
         SendAsync(
-            asker,
+            caller,
             RpcMethods.TaskProgress,
             new TaskProgress
             {
@@ -117,7 +117,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     /// <summary>Notifies a worker that a work item is canceled.</summary>
     public Task CancelAsync(PeerId worker, string workId) => SendAsync(worker, RpcMethods.TaskCancel, new TaskCancel { WorkId = workId });
 
-    private void Publish(string offerId, string taskType, Amount budget, int able)
+    private void Publish(string offerId, string taskType, Amount budget, int workerCount)
     {
         var offer = new TaskOffer
         {
@@ -125,20 +125,20 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
             TaskType = taskType,
             BudgetMicro = budget.MicroUnits,
             Currency = budget.Currency.Code,
-            Able = (uint)able,
+            Able = (uint)workerCount,
         };
         var sealedOffer = TaskOffers.Seal(identity, offer, clock.Next()).Bytes.ToArray();
         registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Publish(Topics.Tasks(taskType), sealedOffer), ActorRefs.NoSender);
     }
 
-    private static async Task<IReadOnlyList<DiscoveredTool>> TakeAsync(ChannelReader<DiscoveredTool> bids, CancellationToken over)
+    private static async Task<IReadOnlyList<DiscoveredTool>> CollectBidsAsync(ChannelReader<DiscoveredTool> bids, CancellationToken timeout)
     {
-        List<DiscoveredTool> taken = [];
+        List<DiscoveredTool> received = [];
         try
         {
-            while (taken.Count < TaskOffers.WantedBids)
+            while (received.Count < TaskOffers.TargetBids)
             {
-                taken.Add(await bids.ReadAsync(over).ConfigureAwait(false));
+                received.Add(await bids.ReadAsync(timeout).ConfigureAwait(false));
             }
         }
         catch (OperationCanceledException)
@@ -146,7 +146,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
             // Bids that arrive after the timeout are ignored.
         }
 
-        return taken;
+        return received;
     }
 
     // Best effort: correctness does not depend on the delivery of these messages.
@@ -159,7 +159,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         catch (RpcException e) when (e.Status is not RpcStatus.Internal) { }
     }
 
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> TakeBidAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleBidAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var bid = Parse(TaskBid.Parser, call);
         if (_offers.TryGetValue(bid.OfferId, out var bids) && bid.PriceMicro <= Amount.MaxMicroUnits && Currency.TryParse(bid.Currency, out var currency))
@@ -173,13 +173,13 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         yield return ReadOnlyMemory<byte>.Empty;
     }
 
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> TakeProgressAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleProgressAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var progress = Parse(TaskProgress.Parser, call);
         var (task, peer) = (new TaskId(progress.TaskId), call.Caller.ToString());
-        if (_expected.ContainsKey((task, peer)))
+        if (_progressSubscriptions.ContainsKey((task, peer)))
         {
-            var message = new TaskMessages.Progressed(task, progress.StepId, peer, Truncation.ToLength(progress.Progress, MaxProgress));
+            var message = new TaskMessages.Progressed(task, progress.StepId, peer, Truncation.ToLength(progress.Progress, MaxProgressLength));
             registry.Get<ActorKeys.Tasks>().Tell(message, ActorRefs.NoSender);
         }
 
@@ -187,7 +187,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         yield return ReadOnlyMemory<byte>.Empty;
     }
 
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> TakeCancelAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleCancelAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // A caller can cancel only its own work.
         var cancel = new WorkerCommands.Cancel(call.Caller.ToString(), Parse(TaskCancel.Parser, call).WorkId);
@@ -209,8 +209,8 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         }
     }
 
-    private sealed class Expectation(Action ended) : IDisposable
+    private sealed class ProgressSubscription(Action onDispose) : IDisposable
     {
-        public void Dispose() => ended();
+        public void Dispose() => onDispose();
     }
 }

@@ -11,21 +11,21 @@ using Hyperspace.Libp2p.PubSub;
 namespace Hyperspace.Actors.Tasks.Routing;
 
 /// <summary>A task offer that passed verification.</summary>
-/// <param name="Asker">The peer that offered the task.</param>
+/// <param name="Caller">The peer that offered the task.</param>
 /// <param name="OfferId">The id that bids use to refer to the offer.</param>
 /// <param name="TaskType">The type of the offered task.</param>
 /// <param name="Budget">The maximum price that the caller pays.</param>
-/// <param name="Able">The number of workers that the caller knows of or assumes.</param>
-internal sealed record VerifiedOffer(PeerId Asker, string OfferId, string TaskType, Amount Budget, int Able);
+/// <param name="WorkerCount">The number of workers that the caller knows of or assumes.</param>
+internal sealed record VerifiedOffer(PeerId Caller, string OfferId, string TaskType, Amount Budget, int WorkerCount);
 
 /// <summary>Signs and validates task offers, and computes the probability with which a free worker bids.</summary>
 internal static class TaskOffers
 {
     /// <summary>The target number of bids per offer, regardless of the number of workers. The best of this many bids is close to the best overall.</summary>
-    public const int WantedBids = 16;
+    public const int TargetBids = 16;
 
     private const int MaxBytes = 4 * 1024;
-    private const int MaxId = 64;
+    private const int MaxIdLength = 64;
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
     /// <summary>The record definition for the topics under <see cref="Topics.TasksPrefix"/>.</summary>
@@ -35,9 +35,9 @@ internal static class TaskOffers
     public static SignedEnvelope Seal(PeerIdentity identity, TaskOffer offer, HybridTime time) =>
         SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.TaskOffer, offer.ToByteArray(), time, Lifetime);
 
-    /// <summary>Returns the probability with which a free worker should bid so that an offer receives about <see cref="WantedBids"/> bids.</summary>
-    /// <param name="able">The number of workers.</param>
-    public static double ChanceOf(int able) => Math.Min(1, WantedBids / (double)Math.Max(1, able));
+    /// <summary>Returns the probability with which a free worker should bid so that an offer receives about <see cref="TargetBids"/> bids.</summary>
+    /// <param name="workerCount">The number of workers.</param>
+    public static double GetBidProbability(int workerCount) => Math.Min(1, TargetBids / (double)Math.Max(1, workerCount));
 
     private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out VerifiedOffer? offer)
     {
@@ -49,7 +49,7 @@ internal static class TaskOffers
             || Parse(envelope.Payload) is not { } message
             || topic != Topics.Tasks(message.TaskType)
             || !TaskTypes.IsTaskType(message.TaskType)
-            || message.OfferId.Length is 0 or > MaxId
+            || message.OfferId.Length is 0 or > MaxIdLength
             || message.BudgetMicro > Amount.MaxMicroUnits
             || !Currency.TryParse(message.Currency, out var currency)
         )
@@ -57,8 +57,8 @@ internal static class TaskOffers
             return Validation.Reject;
         }
 
-        var able = (int)Math.Min(message.Able, int.MaxValue);
-        offer = new VerifiedOffer(envelope.Author, message.OfferId, message.TaskType, new Amount(message.BudgetMicro, currency.Value), able);
+        var workerCount = (int)Math.Min(message.Able, int.MaxValue);
+        offer = new VerifiedOffer(envelope.Author, message.OfferId, message.TaskType, new Amount(message.BudgetMicro, currency.Value), workerCount);
         return Validation.Accept;
     }
 

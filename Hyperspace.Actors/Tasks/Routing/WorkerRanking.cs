@@ -8,13 +8,13 @@ namespace Hyperspace.Actors.Tasks.Routing;
 /// </summary>
 internal static class WorkerRanking
 {
-    private const double Prior = 12;
+    private const double PriorWeight = 12;
 
     /// <summary>Sorts workers by expected success rate, highest first. Ties are broken by price, then by id.</summary>
-    public static IReadOnlyList<DiscoveredTool> Rank(IEnumerable<DiscoveredTool> workers, IReadOnlyDictionary<ToolId, WorkerRecord> records) =>
+    public static IReadOnlyList<DiscoveredTool> Rank(IEnumerable<DiscoveredTool> workers, IReadOnlyDictionary<ToolId, WorkerStats> records) =>
         [
             .. workers
-                .OrderByDescending(w => Expected(records.GetValueOrDefault(w.Id), w.Reputation))
+                .OrderByDescending(w => EstimateSuccessRate(records.GetValueOrDefault(w.Id), w.Reputation))
                 .ThenBy(w => w.Definition.Price.MicroUnits)
                 .ThenBy(w => w.Id.Value, StringComparer.Ordinal),
         ];
@@ -22,5 +22,5 @@ internal static class WorkerRanking
     /// <summary>Returns a worker's expected success rate, from 0 to 1.</summary>
     /// <param name="record">The runs and successes that this peer observed.</param>
     /// <param name="reputation">The worker's reputation, from 0 to 1.</param>
-    public static double Expected(WorkerRecord record, double reputation) => (record.Successes + (Prior * reputation)) / (record.Runs + Prior);
+    public static double EstimateSuccessRate(WorkerStats record, double reputation) => (record.Successes + (PriorWeight * reputation)) / (record.Runs + PriorWeight);
 }

@@ -19,15 +19,15 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
     /// <summary>The tag that marks a tool as a worker.</summary>
     public const string AgentTag = WorkerTags.Agent;
 
-    private const int Candidates = 100;
+    private const int MaxCandidates = 100;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>The id of this peer.</summary>
-    public PeerId Self => network.Self;
+    public PeerId LocalPeerId => network.LocalPeerId;
 
     /// <summary>Returns the tool name for a task type. The name is also the tag by which its workers are discovered.</summary>
-    public static string NameOf(string taskType) => WorkerTags.TypePrefix + taskType;
+    public static string GetToolName(string taskType) => WorkerTags.TypePrefix + taskType;
 
     /// <summary>
     /// Returns the best worker as a <see cref="DiscoveredTool"/>, or a <see cref="Refusal"/>. The refusal is RATE_LIMITED if workers exist but none is free.
@@ -41,25 +41,25 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
         var (work, isTool) = (step.Step.Work, step.Step.Kind == StepKind.Tool);
         string[] tags =
             isTool ? []
-            : work.Length > 0 ? [NameOf(work)]
+            : work.Length > 0 ? [GetToolName(work)]
             : [AgentTag];
 
         // Discovery may query other peers, so the task's text is not included.
-        var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, Candidates, SearchTimeout) { MinScore = 0 };
+        var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, MaxCandidates, SearchTimeout) { MinScore = 0 };
         if (
-            await services.AskAsync<ActorKeys.Tools>(discover, SearchTimeout + Grace).ConfigureAwait(false) is var answer
-            && answer is not DiscoveryResult found
+            await services.AskAsync<ActorKeys.Tools>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false) is var reply
+            && reply is not DiscoveryResult found
         )
         {
-            return answer;
+            return reply;
         }
 
-        List<DiscoveredTool> able = [.. found.Tools.Where(t => isTool ? t.Definition.Name == work : WorkerInput.IsTakenBy(t.Definition.InputSchema))];
-        List<DiscoveredTool> affordable = [.. able.Where(IsAffordable)];
+        List<DiscoveredTool> capable = [.. found.Tools.Where(t => isTool ? t.Definition.Name == work : WorkerInput.IsSupportedBy(t.Definition.InputSchema))];
+        List<DiscoveredTool> affordable = [.. capable.Where(IsAffordable)];
         List<DiscoveredTool> free = [.. affordable.Where(IsFree)];
         if (free.Count == 0 && !isTool && work.Length > 0)
         {
-            free = [.. (await network.OfferAsync(work, limit, able.Count).ConfigureAwait(false)).Where(t => IsAffordable(t) && IsFree(t))];
+            free = [.. (await network.OfferAsync(work, limit, capable.Count).ConfigureAwait(false)).Where(t => IsAffordable(t) && IsFree(t))];
         }
 
         if (free.Count == 0)
@@ -70,7 +70,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
 
         if (free.Count == 0)
         {
-            return WhyNone(step, able, affordable, limit);
+            return CreateNoWorkerRefusal(step, capable, affordable, limit);
         }
 
         if (work.Length == 0)
@@ -78,47 +78,47 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
             return new ToolRanking(input, []).Rank(free).Concat(free).First();
         }
 
-        var records = await services.AskAsync<TasksExtensions.TaskLists>(new TaskListMessages.GetWorkers(work), Grace).ConfigureAwait(false)
+        var records = await services.AskAsync<TasksExtensions.TaskLists>(new TaskListMessages.GetWorkers(work), GracePeriod).ConfigureAwait(false)
             is TaskListMessages.Workers known
             ? known.Records
-            : new Dictionary<ToolId, WorkerRecord>();
+            : new Dictionary<ToolId, WorkerStats>();
         return WorkerRanking.Rank(free, records)[0];
 
         bool IsAffordable(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(limit));
 
-        bool IsFree(DiscoveredTool tool) => !step.Failed.Contains(tool.Id) && !declined.Contains(tool.Id);
+        bool IsFree(DiscoveredTool tool) => !step.FailedWorkers.Contains(tool.Id) && !declined.Contains(tool.Id);
     }
 
     /// <summary>Notifies a local or remote worker that a work item is canceled.</summary>
     public async Task CancelAsync(ToolId worker, string workId)
     {
-        if (PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.Self)
+        if (PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId)
         {
             await network.CancelAsync(peer, workId).ConfigureAwait(false);
         }
         else
         {
-            services.Registry.Get<ActorKeys.Workers>().Tell(new WorkerCommands.Cancel(network.Self.ToString(), workId), ActorRefs.NoSender);
+            services.Registry.Get<ActorKeys.Workers>().Tell(new WorkerCommands.Cancel(network.LocalPeerId.ToString(), workId), ActorRefs.NoSender);
         }
     }
 
     /// <summary>Accepts a worker's progress reports for a task until the returned object is disposed.</summary>
-    public IDisposable Expect(TaskId task, ToolId worker) => network.Expect(task, worker.Value.Split('/')[0]);
+    public IDisposable SubscribeToProgress(TaskId task, ToolId worker) => network.SubscribeToProgress(task, worker.Value.Split('/')[0]);
 
-    private static Refusal WhyNone(StepState step, List<DiscoveredTool> able, List<DiscoveredTool> affordable, Amount limit) =>
-        affordable.Count > 0 ? new Refusal(ErrorCodes.RateLimited, $"All {affordable.Count} workers for {NameFor(step)} are busy.")
-        : able.Count > 0
+    private static Refusal CreateNoWorkerRefusal(StepState step, List<DiscoveredTool> capable, List<DiscoveredTool> affordable, Amount limit) =>
+        affordable.Count > 0 ? new Refusal(ErrorCodes.RateLimited, $"All {affordable.Count} workers for {DescribeTarget(step)} are busy.")
+        : capable.Count > 0
             ? new Refusal(
                 ErrorCodes.BudgetExceeded,
-                $"The lowest price for {NameFor(step)} is {able.Min(t => t.Definition.Price.MicroUnits) / (decimal)Amount.Scale:0.######}, but only "
+                $"The lowest price for {DescribeTarget(step)} is {capable.Min(t => t.Definition.Price.MicroUnits) / (decimal)Amount.Scale:0.######}, but only "
                     + $"{limit} is available for the step."
             )
         : new Refusal(
             ErrorCodes.NotFound,
-            $"No worker was found for {NameFor(step)}. Start a worker with recursive.serve, or specify another task type, a tool or a plan."
+            $"No worker was found for {DescribeTarget(step)}. Start a worker with recursive.serve, or specify another task type, a tool or a plan."
         );
 
-    private static string NameFor(StepState step) =>
+    private static string DescribeTarget(StepState step) =>
         step.Step.Kind == StepKind.Tool ? $"the tool '{step.Step.Work}'"
         : step.Step.Work.Length > 0 ? $"task type '{step.Step.Work}'"
         : "this task";

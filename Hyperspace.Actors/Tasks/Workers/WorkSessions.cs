@@ -10,8 +10,8 @@ namespace Hyperspace.Actors.Tasks.Workers;
 /// <summary>The session in which an agent handles a work item.</summary>
 /// <param name="WorkId">The id of the work item, as given to the agent.</param>
 /// <param name="SessionId">The session that pays for the work item's subtasks.</param>
-/// <param name="IsOwn">Whether the session belongs only to this work item and ends with it.</param>
-internal sealed record WorkSession(string WorkId, SessionId SessionId, bool IsOwn);
+/// <param name="IsDedicated">Whether the session belongs only to this work item and ends with it.</param>
+internal sealed record WorkSession(string WorkId, SessionId SessionId, bool IsDedicated);
 
 /// <summary>
 /// Creates the sessions in which agents work. A task from another peer gets a dedicated session whose budget is the price paid. A local task runs in the task's
@@ -24,33 +24,33 @@ internal static class WorkSessions
 
     /// <summary>Begins or reuses the session for a work item. Returns a <see cref="WorkSession"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="services">The peer's services.</param>
-    /// <param name="asked">The requested work.</param>
+    /// <param name="assignment">The requested work.</param>
     /// <param name="isLocal">Whether the caller is this peer.</param>
     /// <param name="price">The price that a remote caller pays.</param>
-    public static async Task<object> BeginAsync(TaskServices services, WorkerCommands.Assign asked, bool isLocal, Amount price)
+    public static async Task<object> BeginAsync(TaskServices services, WorkerCommands.Assign assignment, bool isLocal, Amount price)
     {
-        var origin = WorkerInput.OriginOf(asked.Origin);
-        var name = origin is { Task: { } task, Step: { } step } ? $"{asked.Peer}/{task}/{step}/{asked.TaskType}" : $"{asked.Peer}/{asked.WorkId}";
+        var origin = WorkerInput.ParseOrigin(assignment.Origin);
+        var name = origin is { Task: { } task, Step: { } step } ? $"{assignment.Peer}/{task}/{step}/{assignment.TaskType}" : $"{assignment.Peer}/{assignment.WorkId}";
         var workId = "work_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)).AsSpan(0, 16));
-        if (isLocal && origin?.Task is { } own)
+        if (isLocal && origin?.Task is { } localTaskId)
         {
-            return new WorkSession(workId, TaskServices.SessionOf(new TaskId(own)), IsOwn: false);
+            return new WorkSession(workId, TaskServices.GetSessionId(new TaskId(localTaskId)), IsDedicated: false);
         }
 
-        var (budget, context) = (isLocal ? Amount.Zero(price.Currency) : price, origin?.Lineage is { } lineage ? WorkerInput.ContextOf(lineage) : null);
+        var (budget, context) = (isLocal ? Amount.Zero(price.Currency) : price, origin?.Lineage is { } lineage ? WorkerInput.ToSessionContext(lineage) : null);
         for (var n = 1; ; n++)
         {
             // Skip sessions that have ended (a failed attempt) or that have different terms (an earlier request).
             var session = new SessionId($"ses_{workId}_{n}");
-            var answer = await services.AskSessionAsync(new SessionCommands.Begin(session, null, budget, context)).ConfigureAwait(false);
-            if (answer is SessionView { Status: SessionStatus.Active })
+            var reply = await services.AskSessionAsync(new SessionCommands.Begin(session, null, budget, context)).ConfigureAwait(false);
+            if (reply is SessionView { Status: SessionStatus.Active })
             {
-                return new WorkSession($"{workId}_{n}", session, IsOwn: true);
+                return new WorkSession($"{workId}_{n}", session, IsDedicated: true);
             }
 
-            if (n == MaxSessions || answer is not (SessionView or Refusal { Code: ErrorCodes.Conflict }))
+            if (n == MaxSessions || reply is not (SessionView or Refusal { Code: ErrorCodes.Conflict }))
             {
-                return answer as Refusal ?? new Refusal(ErrorCodes.RateLimited, "This work was requested too many times. Submit a different request.");
+                return reply as Refusal ?? new Refusal(ErrorCodes.RateLimited, "This work was requested too many times. Submit a different request.");
             }
         }
     }

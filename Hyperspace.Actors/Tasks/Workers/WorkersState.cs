@@ -6,15 +6,15 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks.Workers;
 
 /// <summary>An agent that serves one task type.</summary>
-internal sealed record Worker(IActorRef Agent, string TaskType, int AtOnce);
+internal sealed record Worker(IActorRef Agent, string TaskType, int MaxConcurrency);
 
 /// <summary>A work item that an agent is running or that is waiting for an agent.</summary>
 /// <param name="Id">The id given to the agent. No other party receives this id.</param>
-/// <param name="Asked">The caller's request.</param>
+/// <param name="Request">The caller's request.</param>
 /// <param name="Agent">The assigned agent, or null if no agent is assigned.</param>
-/// <param name="Waiting">The actors that receive the result.</param>
+/// <param name="Waiters">The actors that receive the result.</param>
 /// <param name="Session">The session in which the work runs, or null until the work has started.</param>
-internal sealed record Work(string Id, WorkerCommands.Assign Asked, IActorRef? Agent, ImmutableList<IActorRef> Waiting, WorkSession? Session = null);
+internal sealed record Work(string Id, WorkerCommands.Assign Request, IActorRef? Agent, ImmutableList<IActorRef> Waiters, WorkSession? Session = null);
 
 /// <summary>The immutable state of the local agents and their work items.</summary>
 internal sealed record WorkersState
@@ -25,10 +25,10 @@ internal sealed record WorkersState
     public ImmutableList<Worker> Workers { get; init; } = [];
 
     /// <summary>All unfinished work items, by id.</summary>
-    public ImmutableDictionary<string, Work> Works { get; init; } = ImmutableDictionary<string, Work>.Empty;
+    public ImmutableDictionary<string, Work> WorkItems { get; init; } = ImmutableDictionary<string, Work>.Empty;
 
     /// <summary>Finds a work item by the calling peer and the work id that the caller chose. Returns null if there is no match.</summary>
-    public Work? FindAsked(string peer, string workId) => Works.Values.FirstOrDefault(work => work.Asked.Peer == peer && work.Asked.WorkId == workId);
+    public Work? FindByCaller(string peer, string workId) => WorkItems.Values.FirstOrDefault(work => work.Request.Peer == peer && work.Request.WorkId == workId);
 
     /// <summary>The most recent cancellations, newest first. They are retained because a call can arrive after its cancellation.</summary>
     public ImmutableList<WorkerCommands.Cancel> Canceled { get; init; } = [];
@@ -44,43 +44,43 @@ internal sealed record WorkersState
     public bool WasCanceled(WorkerCommands.Assign assign) => Canceled.Contains(new WorkerCommands.Cancel(assign.Peer, assign.WorkId));
 
     /// <summary>Returns a refusal if no agent can start a task of the given type now, or null if an agent is available.</summary>
-    public Refusal? WhyBusy(string taskType) =>
-        Free(taskType) is not null && Works.Count < TaskLimits.WorkAtOnce ? null
+    public Refusal? CheckAvailability(string taskType) =>
+        FindFreeWorker(taskType) is not null && WorkItems.Count < TaskLimits.MaxConcurrentWork ? null
         : Workers.Exists(w => w.TaskType == taskType)
             ? new Refusal(ErrorCodes.RateLimited, $"All agents that serve '{taskType}' on this peer are busy. Retry later, or use another peer.")
         : new Refusal(ErrorCodes.RateLimited, $"No agent that serves '{taskType}' is currently connected to this peer. Retry later, or use another peer.");
 
     /// <summary>Returns the least loaded agent of a task type that has spare capacity, or null if there is no such agent.</summary>
-    public Worker? Free(string taskType) => Workers.Where(w => w.TaskType == taskType && LoadOf(w) < w.AtOnce).OrderBy(LoadOf).FirstOrDefault();
+    public Worker? FindFreeWorker(string taskType) => Workers.Where(w => w.TaskType == taskType && GetLoad(w) < w.MaxConcurrency).OrderBy(GetLoad).FirstOrDefault();
 
     /// <summary>Registers an agent for a task type, replacing its previous registration for that type.</summary>
-    public WorkersState Serve(Worker worker) =>
+    public WorkersState AddWorker(Worker worker) =>
         this with
         {
             Workers = Workers.RemoveAll(w => w.Agent.Equals(worker.Agent) && w.TaskType == worker.TaskType).Add(worker),
         };
 
     /// <summary>Removes a disconnected agent. A lost connection does not cancel work, so the agent's work items wait for another agent.</summary>
-    public WorkersState Lose(IActorRef agent) =>
+    public WorkersState RemoveAgent(IActorRef agent) =>
         this with
         {
             Workers = Workers.RemoveAll(w => w.Agent.Equals(agent)),
-            Works = Works.SetItems(Works.Where(w => agent.Equals(w.Value.Agent)).Select(w => KeyValuePair.Create(w.Key, w.Value with { Agent = null }))),
+            WorkItems = WorkItems.SetItems(WorkItems.Where(w => agent.Equals(w.Value.Agent)).Select(w => KeyValuePair.Create(w.Key, w.Value with { Agent = null }))),
         };
 
     /// <summary>Adds or updates a work item.</summary>
-    public WorkersState With(Work work) => this with { Works = Works.SetItem(work.Id, work) };
+    public WorkersState WithWork(Work work) => this with { WorkItems = WorkItems.SetItem(work.Id, work) };
 
     /// <summary>Removes a completed or canceled work item.</summary>
-    public WorkersState Without(string id) => this with { Works = Works.Remove(id) };
+    public WorkersState WithoutWork(string id) => this with { WorkItems = WorkItems.Remove(id) };
 
     /// <summary>Returns the oldest waiting work item that can start now, together with its worker, or null if no work can start.</summary>
-    public (Work Work, Worker Worker)? Next() =>
-        Works
+    public (Work Work, Worker Worker)? FindNextAssignment() =>
+        WorkItems
             .Values.Where(w => w.Agent is null)
             .OrderBy(w => w.Id, StringComparer.Ordinal)
-            .Select(w => ((Work, Worker)?)(Free(w.Asked.TaskType) is { } worker ? (w, worker) : null))
+            .Select(w => ((Work, Worker)?)(FindFreeWorker(w.Request.TaskType) is { } worker ? (w, worker) : null))
             .FirstOrDefault(pair => pair is not null);
 
-    private int LoadOf(Worker worker) => Works.Values.Count(work => worker.Agent.Equals(work.Agent) && work.Asked.TaskType == worker.TaskType);
+    private int GetLoad(Worker worker) => WorkItems.Values.Count(work => worker.Agent.Equals(work.Agent) && work.Request.TaskType == worker.TaskType);
 }

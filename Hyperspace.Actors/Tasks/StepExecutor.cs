@@ -20,19 +20,19 @@ internal sealed record StepRouted(string StepId, ToolId? Worker, string Input, A
 /// <summary>
 /// Executes the steps of a task. Each attempt selects a worker and calls it with a unique idempotency key, so retrying the call does not run it twice.
 /// </summary>
-internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
+internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
 {
     /// <summary>The maximum duration of one tool call. If a step takes longer, the call is repeated with the same idempotency key.</summary>
-    public static readonly TimeSpan LongestCall = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan MaxCallDuration = TimeSpan.FromMinutes(10);
 
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns the id of the subtask for one attempt at a step.</summary>
-    public static TaskId PartOf(TaskId task, string stepId, int attempt) =>
+    public static TaskId GetSubtaskId(TaskId task, string stepId, int attempt) =>
         new("task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{task}/{stepId}/{attempt}")).AsSpan(0, 16)));
 
     /// <summary>Hashes a task's type, plan and input. The hash is used to detect a task that repeats one of its ancestors.</summary>
-    public static string FingerprintOf(TaskRequest request) =>
+    public static string ComputeFingerprint(TaskRequest request) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{request.TaskType}\n{request.Plan}\n{request.Input}")).AsSpan(0, 8));
 
     /// <summary>Selects the worker for a step. Returns a <see cref="StepRouted"/> or a <see cref="Refusal"/>.</summary>
@@ -41,7 +41,7 @@ internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
     /// <param name="declined">The workers that recently declined the step.</param>
     public async Task<object> RouteAsync(TaskState state, StepState step, IReadOnlySet<ToolId> declined)
     {
-        var (input, refusal) = StepInput.Resolve(step.Step.Input, state.OutputOf);
+        var (input, refusal) = StepInput.Resolve(step.Step.Input, state.GetStepOutput);
         if (input is null)
         {
             return refusal!;
@@ -55,40 +55,40 @@ internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
         if (step.Step.Kind == StepKind.Tool && step.Step.Work.Contains('/', StringComparison.Ordinal))
         {
             var tool = new ToolId(step.Step.Work);
-            return step.Failed.IsEmpty && !declined.Contains(tool)
+            return step.FailedWorkers.IsEmpty && !declined.Contains(tool)
                 ? new StepRouted(step.Step.Id, tool, input)
                 : new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error ?? "The tool is unreachable.");
         }
 
-        var left = LimitOf(state, step);
-        return await workers.FindAsync(step, input, left, declined).ConfigureAwait(false) switch
+        var remaining = GetCostLimit(state, step);
+        return await workers.FindAsync(step, input, remaining, declined).ConfigureAwait(false) switch
         {
             DiscoveredTool worker when step.Step.Kind == StepKind.Tool => new StepRouted(step.Step.Id, worker.Id, input, worker.Definition.Price),
             DiscoveredTool worker => new StepRouted(
                 step.Step.Id,
                 worker.Id,
-                WorkerInput.Of(worker.Definition.InputSchema, input, OriginOf(state, step)),
+                WorkerInput.CreateParameters(worker.Definition.InputSchema, input, CreateOrigin(state, step)),
                 worker.Definition.Price
             ),
             var refused => refused,
         };
     }
 
-    /// <summary>Executes a started step, or retrieves its outcome if it was already executed. Returns a response for <see cref="StepAnswer.Of"/>.</summary>
+    /// <summary>Executes a started step, or retrieves its outcome if it was already executed. Returns a response for <see cref="StepResult.From"/>.</summary>
     public Task<object> CallAsync(TaskState state, StepState step) =>
-        step.Worker is { } worker ? CallToolAsync(state, step, worker) : RunPartAsync(state, step);
+        step.Worker is { } worker ? CallToolAsync(state, step, worker) : RunSubtaskAsync(state, step);
 
     /// <summary>Sends a cancellation to the worker or subtask that is executing a step.</summary>
     public async Task CancelAsync(TaskId task, StepState step)
     {
-        var part = PartOf(task, step.Step.Id, step.Attempt);
+        var subtaskId = GetSubtaskId(task, step.Step.Id, step.Attempt);
         if (step.Worker is { } worker)
         {
-            await workers.CancelAsync(worker, part.Value).ConfigureAwait(false);
+            await workers.CancelAsync(worker, subtaskId.Value).ConfigureAwait(false);
         }
         else
         {
-            await services.AskAsync<ActorKeys.Tasks>(new TaskCommands.Cancel(part), Grace).ConfigureAwait(false);
+            await services.AskAsync<ActorKeys.Tasks>(new TaskCommands.Cancel(subtaskId), GracePeriod).ConfigureAwait(false);
         }
     }
 
@@ -99,10 +99,10 @@ internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
 
     private async Task<object> CallToolAsync(TaskState state, StepState step, ToolId worker)
     {
-        var (left, limit) = (TimeLeft(state), LimitOf(state, step));
-        var timeout = left < LongestCall ? left : LongestCall;
-        using var expected = workers.Expect(state.Begun.Id, worker);
-        var invoke = new ToolCommands.Invoke(worker, step.Input!, TaskServices.SessionOf(state.Begun.Id), timeout)
+        var (remaining, limit) = (GetRemainingTime(state), GetCostLimit(state, step));
+        var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
+        using var progressSubscription = workers.SubscribeToProgress(state.Begun.Id, worker);
+        var invoke = new ToolCommands.Invoke(worker, step.Input!, TaskServices.GetSessionId(state.Begun.Id), timeout)
         {
             IdempotencyKey = $"{step.Step.Id}.{step.Attempt}",
             Traceparent = state.Begun.Request.Traceparent,
@@ -110,61 +110,61 @@ internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
             // Cap the price at its value when the worker was selected. A worker whose price has risen is ranked against the other workers again.
             MaxPrice = new ToolPrice(step.PriceMicro is { } price && price < limit.MicroUnits ? new Amount(price, limit.Currency) : limit),
         };
-        return await services.AskAsync<ActorKeys.Tools>(invoke, timeout + Grace).ConfigureAwait(false);
+        return await services.AskAsync<ActorKeys.Tools>(invoke, timeout + GracePeriod).ConfigureAwait(false);
     }
 
-    private async Task<object> RunPartAsync(TaskState state, StepState step)
+    private async Task<object> RunSubtaskAsync(TaskState state, StepState step)
     {
-        var (plan, refusal) = PlanOf(state, step);
+        var (plan, refusal) = ResolvePlan(state, step);
         if (plan is null)
         {
             return refusal!;
         }
 
-        var part = PartOf(state.Begun.Id, step.Step.Id, step.Attempt);
-        var request = new TaskRequest(step.Input!, null, plan, TaskServices.SessionOf(state.Begun.Id), LimitOf(state, step), TimeLeft(state))
+        var subtaskId = GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt);
+        var request = new TaskRequest(step.Input!, null, plan, TaskServices.GetSessionId(state.Begun.Id), GetCostLimit(state, step), GetRemainingTime(state))
         {
             IsShared = state.Begun.Request.IsShared,
-            Lineage = TaskRules.LineageOfParts(state.Begun),
+            Lineage = TaskValidation.GetSubtaskLineage(state.Begun),
             Traceparent = state.Begun.Request.Traceparent,
         };
-        return await services.AskAsync<ActorKeys.Tasks>(new TaskCommands.Run(part, request), Grace).ConfigureAwait(false) is Refusal refused
+        return await services.AskAsync<ActorKeys.Tasks>(new TaskCommands.Run(subtaskId, request), GracePeriod).ConfigureAwait(false) is Refusal refused
             ? refused
-            : await services.AskAsync<ActorKeys.Tasks>(new TaskCommands.Wait(part), TimeLeft(state) + Grace).ConfigureAwait(false);
+            : await services.AskAsync<ActorKeys.Tasks>(new TaskCommands.Wait(subtaskId), GetRemainingTime(state) + GracePeriod).ConfigureAwait(false);
     }
 
     // Resolve the plan only if it is itself a reference to another step's output. References inside a plan point to that plan's own steps.
-    private static (string? Plan, Refusal? Refusal) PlanOf(TaskState state, StepState step) =>
-        PlanReader.IsReference(StrictJson.ParseNode(step.Step.Work)) ? StepInput.Resolve(step.Step.Work, state.OutputOf) : (step.Step.Work, null);
+    private static (string? Plan, Refusal? Refusal) ResolvePlan(TaskState state, StepState step) =>
+        PlanReader.IsReference(StrictJson.ParseNode(step.Step.Work)) ? StepInput.Resolve(step.Step.Work, state.GetStepOutput) : (step.Step.Work, null);
 
-    private TimeSpan TimeLeft(TaskState state)
+    private TimeSpan GetRemainingTime(TaskState state)
     {
-        var left = state.Begun.At + state.Begun.Request.Timeout - services.Time.GetUtcNow();
-        return left > TimeSpan.FromMilliseconds(1) ? left : TimeSpan.FromMilliseconds(1);
+        var remaining = state.Begun.At + state.Begun.Request.Timeout - services.Time.GetUtcNow();
+        return remaining > TimeSpan.FromMilliseconds(1) ? remaining : TimeSpan.FromMilliseconds(1);
     }
 
     /// <summary>
     /// Returns the maximum cost of a step. A worker has a price, which the session checks against the budget. A nested plan gets an equal share of the
     /// remaining budget, after 10% is held back for later steps.
     /// </summary>
-    private static Amount LimitOf(TaskState state, StepState step)
+    private static Amount GetCostLimit(TaskState state, StepState step)
     {
-        var left = state.Begun.Budget - state.Cost;
-        if (step.Step.Budget is { } own)
+        var remaining = state.Begun.Budget - state.Cost;
+        if (step.Step.Budget is { } stepBudget)
         {
-            return own < left ? own : left;
+            return stepBudget < remaining ? stepBudget : remaining;
         }
 
-        var open = (ulong)state.Steps.Count(s => s.Status is WorkStatus.Waiting or WorkStatus.Working);
-        return step.Step.Kind == StepKind.Plan && open > 1 ? new Amount(left.MicroUnits / 10 * 9 / open, left.Currency) : left;
+        var unfinishedSteps = (ulong)state.Steps.Count(s => s.Status is WorkStatus.Waiting or WorkStatus.Working);
+        return step.Step.Kind == StepKind.Plan && unfinishedSteps > 1 ? new Amount(remaining.MicroUnits / 10 * 9 / unfinishedSteps, remaining.Currency) : remaining;
     }
 
-    private WorkOrigin OriginOf(TaskState state, StepState step) =>
+    private WorkOrigin CreateOrigin(TaskState state, StepState step) =>
         new(
-            workers.Self.ToString(),
-            PartOf(state.Begun.Id, step.Step.Id, step.Attempt + 1).Value,
+            workers.LocalPeerId.ToString(),
+            GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1).Value,
             state.Begun.Id.Value,
             step.Step.Id,
-            TaskRules.LineageOfParts(state.Begun)
+            TaskValidation.GetSubtaskLineage(state.Begun)
         );
 }

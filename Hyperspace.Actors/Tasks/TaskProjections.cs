@@ -6,12 +6,12 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks;
 
 /// <summary>Projects a task's state into the view for callers, the trajectory that peers learn from, and the outcomes of its workers.</summary>
-internal static class TaskRecording
+internal static class TaskProjections
 {
     /// <summary>Returns the view of a task that is sent to callers.</summary>
     /// <param name="state">The state of the task.</param>
-    /// <param name="progressOf">Returns the latest progress report for a step id.</param>
-    public static TaskView ViewOf(TaskState state, Func<string, string?> progressOf) =>
+    /// <param name="getProgress">Returns the latest progress report for a step id.</param>
+    public static TaskView ToView(TaskState state, Func<string, string?> getProgress) =>
         new(
             state.Begun.Id,
             state.Ended?.Status ?? WorkStatus.Working,
@@ -20,7 +20,7 @@ internal static class TaskRecording
             state.Cost,
             state.Begun.At,
             state.Ended?.At,
-            state.Ended is null ? null : state.Output(),
+            state.Ended is null ? null : state.GetOutput(),
             state.Ended?.Error,
             [
                 .. state.Steps.Select(step => new TaskStepView(
@@ -32,10 +32,10 @@ internal static class TaskRecording
                     step.Cost,
                     step.Output,
                     step.Error,
-                    progressOf(step.Step.Id)
+                    getProgress(step.Step.Id)
                 )
                 {
-                    Subtask = step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? StepCalls.PartOf(state.Begun.Id, step.Step.Id, step.Attempt) : null,
+                    Subtask = step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? StepExecutor.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
                 }),
             ]
         );
@@ -43,7 +43,7 @@ internal static class TaskRecording
     /// <summary>
     /// Returns the command that records a settled task as a trajectory, or null if the task has no type, is private, was canceled, or no worker ran a step.
     /// </summary>
-    public static TrajectoryCommands.Record? Of(TaskState state) =>
+    public static TrajectoryCommands.Record? ToTrajectory(TaskState state) =>
         state is { Begun.Request: { TaskType: { } taskType, IsShared: true } request, Ended: { Status: not WorkStatus.Canceled } ended }
         && state.Steps.Exists(step => !step.Outcomes.IsEmpty)
             ? new TrajectoryCommands.Record(
@@ -64,19 +64,19 @@ internal static class TaskRecording
                             step.Error
                         )),
                 ],
-                state.Output(),
+                state.GetOutput(),
                 ended.Status == WorkStatus.Completed ? 1 : 0,
                 null
             )
             : null;
 
     /// <summary>Returns the runs and successes of each worker that was selected by task type.</summary>
-    public static IReadOnlyList<WorkerOutcome> OutcomesOf(TaskState state) =>
+    public static IReadOnlyList<WorkerOutcome> ToWorkerOutcomes(TaskState state) =>
         [
             .. state
                 .Steps.Where(step => step.Step is { Kind: StepKind.TaskType, Work.Length: > 0 })
                 .SelectMany(step => step.Outcomes.Select(o => (step.Step.Work, o.Worker, o.Ok)))
                 .GroupBy(o => (o.Work, o.Worker))
-                .Select(g => new WorkerOutcome(g.Key.Work, g.Key.Worker, new WorkerRecord(g.Count(o => o.Ok), g.Count()))),
+                .Select(g => new WorkerOutcome(g.Key.Work, g.Key.Worker, new WorkerStats(g.Count(o => o.Ok), g.Count()))),
         ];
 }
