@@ -30,42 +30,42 @@ internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessa
             case InitializeLogger:
                 Sender.Tell(new LoggerInitialized());
                 return true;
-            case LogEvent happened:
-                Write(happened);
+            case LogEvent evt:
+                Write(evt);
                 return true;
             default:
                 return false;
         }
     }
 
-    private void Write(LogEvent happened)
+    private void Write(LogEvent evt)
     {
-        if (!_loggers.TryGetValue(happened.LogClass, out var logger))
+        if (!_loggers.TryGetValue(evt.LogClass, out var logger))
         {
-            _loggers.Add(happened.LogClass, logger = _factory.CreateLogger(happened.LogClass));
+            _loggers.Add(evt.LogClass, logger = _factory.CreateLogger(evt.LogClass));
         }
 
-        var level = happened.LogLevel() switch
+        var level = evt.LogLevel() switch
         {
-            _ when Context.System.Settings.HasCluster && IsOfLostMember(happened) => Microsoft.Extensions.Logging.LogLevel.Debug,
+            _ when Context.System.Settings.HasCluster && IsUnreachableMemberNoise(evt) => Microsoft.Extensions.Logging.LogLevel.Debug,
             Akka.Event.LogLevel.DebugLevel => Microsoft.Extensions.Logging.LogLevel.Debug,
             Akka.Event.LogLevel.InfoLevel => Microsoft.Extensions.Logging.LogLevel.Information,
             Akka.Event.LogLevel.WarningLevel => Microsoft.Extensions.Logging.LogLevel.Warning,
             _ => Microsoft.Extensions.Logging.LogLevel.Error,
         };
-        logger.Log(level, default, happened.Message, happened.Cause, static (text, _) => Convert.ToString(text, CultureInfo.InvariantCulture) ?? "");
+        logger.Log(level, default, evt.Message, evt.Cause, static (text, _) => Convert.ToString(text, CultureInfo.InvariantCulture) ?? "");
     }
 
     /// <summary>
     /// Returns whether an event is one of those that Akka logs, with stack traces, on every attempt to reach a lost process.
     /// <see cref="Clustering.MembersActor"/> already logs the loss once.
     /// </summary>
-    private static bool IsOfLostMember(LogEvent happened) =>
-        happened.Cause?.GetType().Name is "EndpointDisassociatedException" or "InvalidAssociation" or "ShutDownAssociation" or "HopelessAssociation"
+    private static bool IsUnreachableMemberNoise(LogEvent evt) =>
+        evt.Cause?.GetType().Name is "EndpointDisassociatedException" or "InvalidAssociation" or "ShutDownAssociation" or "HopelessAssociation"
         || (
-            (happened is Warning || happened.Cause is null)
-            && happened.LogClass.Namespace is { } part
-            && (part.StartsWith("Akka.Remote", StringComparison.Ordinal) || part.StartsWith("Akka.Cluster", StringComparison.Ordinal))
+            (evt is Warning || evt.Cause is null)
+            && evt.LogClass.Namespace is { } logNamespace
+            && (logNamespace.StartsWith("Akka.Remote", StringComparison.Ordinal) || logNamespace.StartsWith("Akka.Cluster", StringComparison.Ordinal))
         );
 }
 
@@ -77,9 +77,9 @@ internal sealed class FallbackLogger : MinimalLogger
 {
     protected override void Log(object message)
     {
-        if (message is LogEvent happened && happened.LogLevel() >= Akka.Event.LogLevel.WarningLevel)
+        if (message is LogEvent evt && evt.LogLevel() >= Akka.Event.LogLevel.WarningLevel)
         {
-            Console.Error.WriteLine(happened.ToString().ReplaceLineEndings(" "));
+            Console.Error.WriteLine(evt.ToString().ReplaceLineEndings(" "));
         }
     }
 }

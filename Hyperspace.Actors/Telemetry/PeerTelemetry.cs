@@ -21,7 +21,7 @@ public static class PeerTelemetry
     /// <summary>The maximum number of distinct tool names in metric tags. Other peers choose their tool names, so the cardinality must be bounded.</summary>
     public const int MaxToolNames = 200;
 
-    private const string Currencies = "hyperspace.currency";
+    private const string CurrencyTag = "hyperspace.currency";
     private static readonly Meter Meter = new(Name);
     private static readonly ConcurrentDictionary<string, string> ToolNames = new(StringComparer.Ordinal);
 
@@ -31,14 +31,14 @@ public static class PeerTelemetry
     ];
 
     // The buckets from the semantic conventions for tool calls, extended for runs that take minutes.
-    private static readonly InstrumentAdvice<double> Seconds = new()
+    private static readonly InstrumentAdvice<double> DurationBuckets = new()
     {
         HistogramBucketBoundaries = [0.01, 0.02, 0.04, 0.08, 0.16, 0.32, 0.64, 1.28, 2.56, 5.12, 10.24, 20.48, 40.96, 81.92, 163.84, 327.68],
     };
 
     private static readonly Counter<double> Income = Meter.CreateCounter<double>("hyperspace.income", "{coin}", "The amount that other peers and clients paid to this peer.");
 
-    private static readonly Counter<double> IncomeReturned = Meter.CreateCounter<double>(
+    private static readonly Counter<double> IncomeRefunded = Meter.CreateCounter<double>(
         "hyperspace.income.returned",
         "{coin}",
         "The amount of income that this peer refunded, for example for failed calls."
@@ -50,28 +50,28 @@ public static class PeerTelemetry
     internal static ActivitySource Activities { get; } = new(Name);
 
     internal static Histogram<double> ToolCalls { get; } =
-        Meter.CreateHistogram("gen_ai.execute_tool.duration", "s", "The duration of local and remote tool calls made by this peer's agents.", null, Seconds);
+        Meter.CreateHistogram("gen_ai.execute_tool.duration", "s", "The duration of local and remote tool calls made by this peer's agents.", null, DurationBuckets);
 
     internal static Histogram<double> ServedCalls { get; } =
-        Meter.CreateHistogram("hyperspace.tool.served.duration", "s", "The duration of tool calls that this peer served for other callers.", null, Seconds);
+        Meter.CreateHistogram("hyperspace.tool.served.duration", "s", "The duration of tool calls that this peer served for other callers.", null, DurationBuckets);
 
     internal static Counter<long> Tasks { get; } = Meter.CreateCounter<long>("hyperspace.tasks", "{task}", "The number of finished tasks of this peer's agents.");
 
     internal static Counter<long> Runs { get; } =
         Meter.CreateCounter<long>("hyperspace.learning.records", "{record}", "The number of local and remote runs stored for learning.");
 
-    internal static ObservedNumber Peers { get; } = new(Meter, "hyperspace.peers", "{peer}", "The number of connected peers.");
+    internal static ObservablePeerCounter Peers { get; } = new(Meter, "hyperspace.peers", "{peer}", "The number of connected peers.");
 
-    internal static ObservedNumber Tools { get; } = new(Meter, "hyperspace.tools", "{tool}", "The number of tools that this peer offers to other peers.");
+    internal static ObservablePeerCounter Tools { get; } = new(Meter, "hyperspace.tools", "{tool}", "The number of tools that this peer offers to other peers.");
 
-    internal static void Earned(Amount amount) => Add(Income, amount);
+    internal static void RecordIncome(Amount amount) => Add(Income, amount);
 
-    internal static void Returned(Amount amount) => Add(IncomeReturned, amount);
+    internal static void RecordRefund(Amount amount) => Add(IncomeRefunded, amount);
 
-    internal static void Spent(Amount amount) => Add(Spending, amount);
+    internal static void RecordSpending(Amount amount) => Add(Spending, amount);
 
     /// <summary>Returns the tag value for a tool name, or <see cref="Other"/> if <see cref="MaxToolNames"/> other names are already in use.</summary>
-    internal static string ToolName(string name) =>
+    internal static string GetToolNameTag(string name) =>
         ToolNames.TryGetValue(name, out var known) ? known
         : ToolNames.Count < MaxToolNames ? ToolNames.GetOrAdd(name, name)
         : Other;
@@ -80,31 +80,31 @@ public static class PeerTelemetry
     /// Returns the error code at the start of an error message as a tag value. Unknown codes become <see cref="Other"/>, because the message may come from
     /// another peer.
     /// </summary>
-    internal static string ErrorType(string error)
+    internal static string GetErrorTypeTag(string error)
     {
         var end = error.IndexOf(':', StringComparison.Ordinal);
         return KnownCodes.TryGetValue(end < 0 ? error : error[..end], out var code) ? code : Other;
     }
 
     /// <summary>Records the duration of a tool call.</summary>
-    /// <param name="runs">The histogram to record in.</param>
+    /// <param name="histogram">The histogram to record in.</param>
     /// <param name="tool">The name of the tool.</param>
     /// <param name="error">The error message, or null if the call succeeded.</param>
     /// <param name="duration">The duration of the call.</param>
-    internal static void Record(Histogram<double> runs, string tool, string? error, TimeSpan duration)
+    internal static void Record(Histogram<double> histogram, string tool, string? error, TimeSpan duration)
     {
-        if (!runs.Enabled)
+        if (!histogram.Enabled)
         {
             return;
         }
 
-        var tags = new TagList { { "gen_ai.tool.name", ToolName(tool) } };
+        var tags = new TagList { { "gen_ai.tool.name", GetToolNameTag(tool) } };
         if (error is not null)
         {
-            tags.Add(Libp2pTelemetry.ErrorType, ErrorType(error));
+            tags.Add(Libp2pTelemetry.ErrorType, GetErrorTypeTag(error));
         }
 
-        runs.Record(duration.TotalSeconds, tags);
+        histogram.Record(duration.TotalSeconds, tags);
     }
 
     /// <summary>Starts the activity for a tool call, following the OpenTelemetry semantic conventions.</summary>
@@ -152,7 +152,7 @@ public static class PeerTelemetry
         if (error is not null)
         {
             // Record only the error code, because the message may contain request data.
-            activity.SetTag(Libp2pTelemetry.ErrorType, ErrorType(error)).SetStatus(ActivityStatusCode.Error);
+            activity.SetTag(Libp2pTelemetry.ErrorType, GetErrorTypeTag(error)).SetStatus(ActivityStatusCode.Error);
         }
 
         activity.Dispose();
@@ -162,7 +162,7 @@ public static class PeerTelemetry
     {
         if (counter.Enabled && !amount.IsZero)
         {
-            counter.Add((double)amount.ToDecimal(), new KeyValuePair<string, object?>(Currencies, amount.Currency.Code));
+            counter.Add((double)amount.ToDecimal(), new KeyValuePair<string, object?>(CurrencyTag, amount.Currency.Code));
         }
     }
 }

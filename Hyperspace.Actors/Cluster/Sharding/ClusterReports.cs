@@ -34,13 +34,13 @@ internal static class ClusterReports
         switch (evt)
         {
             case MoneyEarned earned:
-                PeerTelemetry.Earned(earned.Amount);
+                PeerTelemetry.RecordIncome(earned.Amount);
                 break;
             case MoneyRefunded refunded:
-                PeerTelemetry.Returned(refunded.Amount);
+                PeerTelemetry.RecordRefund(refunded.Amount);
                 break;
             case MoneySpent spent:
-                PeerTelemetry.Spent(spent.Amount);
+                PeerTelemetry.RecordSpending(spent.Amount);
                 break;
             case CallServed served:
                 PeerTelemetry.Record(PeerTelemetry.ServedCalls, served.Tool, served.Error, served.Duration);

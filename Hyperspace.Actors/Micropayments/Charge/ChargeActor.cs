@@ -201,11 +201,11 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 
             if (evt is ChargeEvents.Accepted accepted)
             {
-                PeerTelemetry.Earned(accepted.Authorization.Value);
+                PeerTelemetry.RecordIncome(accepted.Authorization.Value);
             }
             else if (evt is ChargeEvents.Refunded refunded && _state.Payments.TryGetValue(refunded.PaymentId, out var payment))
             {
-                PeerTelemetry.Returned(payment.Authorization.Value);
+                PeerTelemetry.RecordRefund(payment.Authorization.Value);
             }
 
             ChargeFaults.HitAfter(evt);

@@ -1,0 +1,23 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using Akka.Actor;
+using Hyperspace.Actors.Common;
+
+namespace Hyperspace.Actors.Telemetry;
+
+/// <summary>An observable counter that reports the sum of a value over all peers in this process. Tests run several peers in one process.</summary>
+internal sealed class ObservablePeerCounter
+{
+    private readonly ConcurrentDictionary<ActorSystem, Func<long>> _callbacks = new();
+
+    /// <summary>Creates the counter on a meter.</summary>
+    public ObservablePeerCounter(Meter meter, string name, string unit, string description) =>
+        meter.CreateObservableUpDownCounter(name, () => _callbacks.Values.Sum(observe => observe()), unit, description);
+
+    /// <summary>Includes a peer's value in the sum until the peer's actor system terminates.</summary>
+    public void Add(ActorSystem peer, Func<long> observe)
+    {
+        _callbacks[peer] = observe;
+        peer.CloseAfterTermination(() => _callbacks.TryRemove(peer, out _));
+    }
+}
