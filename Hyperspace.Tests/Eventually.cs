@@ -9,8 +9,8 @@ namespace Hyperspace.Tests;
 internal static class Eventually
 {
     private const int TimeoutSeconds = 20;
-    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(2);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(64);
+    private static readonly TimeSpan MinPollInterval = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(64);
 
     /// <summary>Waits until the condition is true.</summary>
     /// <exception cref="TimeoutException">The condition did not become true in time. The message includes <paramref name="what"/>.</exception>
@@ -22,18 +22,18 @@ internal static class Eventually
         Func<Task<bool>> condition,
         int timeoutSeconds = TimeoutSeconds,
         [CallerArgumentExpression(nameof(condition))] string what = ""
-    ) => SeenAsync(condition, holds => holds, timeoutSeconds, what);
+    ) => PollAsync(condition, holds => holds, timeoutSeconds, what);
 
     /// <summary>Calls <paramref name="look"/> until its result satisfies the predicate, and returns that result.</summary>
     /// <exception cref="TimeoutException">No result satisfied the predicate in time. The message includes the last result.</exception>
-    public static async Task<T> SeenAsync<T>(
+    public static async Task<T> PollAsync<T>(
         Func<Task<T>> look,
         Func<T, bool> wanted,
         int timeoutSeconds = TimeoutSeconds,
         [CallerArgumentExpression(nameof(wanted))] string what = ""
     )
     {
-        var (waiting, pause) = (Stopwatch.StartNew(), ShortestPause);
+        var (waiting, pause) = (Stopwatch.StartNew(), MinPollInterval);
         while (true)
         {
             var seen = await look();
@@ -48,13 +48,13 @@ internal static class Eventually
             }
 
             await Task.Delay(pause);
-            pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
+            pause = pause * 2 < MaxPollInterval ? pause * 2 : MaxPollInterval;
         }
     }
 
     /// <summary>Waits until a condition that queries child processes is true. Failed API calls are retried.</summary>
     /// <exception cref="TimeoutException">The condition did not become true in time. The message includes the logs of the processes.</exception>
-    public static async Task TrueOfAsync(string what, Func<Task<bool>> condition, params (string Name, ChildPeer Peer)[] peers)
+    public static async Task TrueWithLogsAsync(string what, Func<Task<bool>> condition, params (string Name, ChildPeer Peer)[] peers)
     {
         CommandException? last = null;
         try

@@ -9,7 +9,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Order =
     [
-        Interop.JsPartnerCollection.Name,
+        Interop.JsLibp2pCollection.Name,
         Loop.PaidPairCollection.Name,
         "Hyperspace.Tests.Interop.",
         "Hyperspace.Tests.Loop.",

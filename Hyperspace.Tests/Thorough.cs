@@ -12,13 +12,13 @@ internal static class Thorough
     public const string Variable = "HYPERSPACE_TESTS";
 
     /// <summary>Whether slow tests are enabled.</summary>
-    public static bool IsOn { get; } = Environment.GetEnvironmentVariable(Variable) == "all";
+    public static bool IsEnabled { get; } = Environment.GetEnvironmentVariable(Variable) == "all";
 
     /// <summary>The skip reason for slow tests, or null if they are enabled.</summary>
-    public static string? Skip => IsOn ? null : $"Slow test. Set {Variable}=all to run it.";
+    public static string? Skip => IsEnabled ? null : $"Slow test. Set {Variable}=all to run it.";
 
     /// <summary>Chooses a test's cases, or their number, depending on whether slow tests are enabled.</summary>
-    public static T Of<T>(T all, T otherwise) => IsOn ? all : otherwise;
+    public static T Of<T>(T all, T otherwise) => IsEnabled ? all : otherwise;
 }
 
 /// <summary>A skippable fact that runs only with <c>HYPERSPACE_TESTS=all</c>.</summary>

@@ -72,7 +72,7 @@ internal sealed class BuyerLoad(PaidPair pair, DowntimeTracker downtime, bool is
         Figure[] figures =
         [
             new Figure("duplicate or missing payments", (double)mismatch, $"of {_started}", AtMost: 0),
-            new Figure("duplicate tool executions", pair.Tool.ServedAgain, $"of {pair.Tool.Served}", AtMost: 0),
+            new Figure("duplicate tool executions", pair.Tool.DuplicatesServed, $"of {pair.Tool.Served}", AtMost: 0),
             new Figure("difference between buyer and payee totals", (double)Math.Abs(paid - earned), "USDC", AtMost: 0),
             new Figure("difference between session and channel spending", (double)Math.Abs(paid - spent), "USDC", AtMost: 0),
             new Figure("unbalanced ledgers", audits.Count(audit => !audit!["ok"]!.GetValue<bool>()), $"of {audits.Length}", AtMost: 0),

@@ -87,14 +87,14 @@ internal sealed class ClusterProcesses : IAsyncDisposable
 
     /// <summary>Waits until all followers have joined the cluster as members that share the work.</summary>
     public Task WaitForMembersAsync() =>
-        Eventually.SeenAsync(ReadProcessesAsync, all => all.Count(process => process is { IsMember: true, IsUnresponsive: false }) == _followers.Count, JoinTimeoutSeconds);
+        Eventually.PollAsync(ReadProcessesAsync, all => all.Count(process => process is { IsMember: true, IsUnresponsive: false }) == _followers.Count, JoinTimeoutSeconds);
 
     /// <summary>Waits until a member is serving buyers, and returns its process ID.</summary>
     public async Task<int> FindBusyMemberAsync()
     {
         var before = (await ReadProcessesAsync()).ToLookup(process => process.ProcessId, process => process.ServedCallCount);
         bool IsBusy(ProcessInfo process) => process is { IsMember: true, IsUnresponsive: false } && process.ServedCallCount > before[process.ProcessId].FirstOrDefault();
-        return (await Eventually.SeenAsync(ReadProcessesAsync, all => all.Any(IsBusy), JoinTimeoutSeconds)).First(IsBusy).ProcessId;
+        return (await Eventually.PollAsync(ReadProcessesAsync, all => all.Any(IsBusy), JoinTimeoutSeconds)).First(IsBusy).ProcessId;
     }
 
     /// <summary>Kills or stops a cluster member, and then restarts it.</summary>
@@ -134,7 +134,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
             StartTimeout = Timeout.InfiniteTimeSpan,
         };
         _followers.Add(ChildPeer.StartAsync(options, _shutdown.Token), slot);
-        await Eventually.SeenAsync(ReadProcessesAsync, all => all.Count(process => !process.IsLeader) == _followers.Count, JoinTimeoutSeconds);
+        await Eventually.PollAsync(ReadProcessesAsync, all => all.Count(process => !process.IsLeader) == _followers.Count, JoinTimeoutSeconds);
     }
 
     /// <summary>Reads the process table, excluding killed processes, which stay in the table for a while.</summary>

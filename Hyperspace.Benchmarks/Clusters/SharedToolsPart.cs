@@ -41,7 +41,7 @@ internal sealed class SharedToolsPart(LocalPostgres server)
                 new ChildPeerOptions("second", second) { Environment = environment, StartTimeout = Timeout.InfiniteTimeSpan },
                 end.Token
             );
-            await Eventually.SeenAsync(() => ProcessInfo.ListAsync(LocalPostgres.Parse(database), default), members => members.Count == 2);
+            await Eventually.PollAsync(() => ProcessInfo.ListAsync(LocalPostgres.Parse(database), default), members => members.Count == 2);
             await Task.Delay(WarmUpDelay, cancellationToken);
             await MeasureThroughputAsync(peer, tools, cancellationToken);
             var both = await MeasureThroughputAsync(peer, tools, cancellationToken);

@@ -63,7 +63,7 @@ internal static class DashboardCommand
             await using var peer = await ChildPeer.StartAsync(new ChildPeerOptions("peer", Path.Combine(directory.FullName, "peer")), cancellationToken);
             var link = (await peer.Api.CallAsync("dashboard.link", null, cancellationToken))!["url"]!.GetValue<string>();
             string[] numbers = [.. new[] { seconds, peers, events }.Select(n => n.ToString(CultureInfo.InvariantCulture))];
-            return await NpmFolder.SayAsync(Folder, "frames.mjs", [link, peer.Token, .. numbers]);
+            return await NpmFolder.RunScriptAsync(Folder, "frames.mjs", [link, peer.Token, .. numbers]);
         }
         finally
         {

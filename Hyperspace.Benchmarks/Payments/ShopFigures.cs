@@ -130,7 +130,7 @@ internal sealed class ShopFigures : IAsyncDisposable
     public async Task<double> MeasureMppxTokensAsync(int tokens, CancellationToken cancellationToken)
     {
         var key = RandomNumberGenerator.GetHexString(64, lowercase: true);
-        await _chain.GiveAsync(Secp256k1Wallet.FromPrivateKey(Convert.FromHexString(key)).Address, 10_000_000);
+        await _chain.FundAsync(Secp256k1Wallet.FromPrivateKey(Convert.FromHexString(key)).Address, 10_000_000);
         var wallet = (await _peer.Api.CallAsync("node.info", null, cancellationToken))!["walletAddress"]!.GetValue<string>();
         var response = await NodeScripts.RunAsync(
             "session-client.mjs",
@@ -159,7 +159,7 @@ internal sealed class ShopFigures : IAsyncDisposable
     public async Task<(double Unpaid, double Paid)> MeasureLatencyAsync(TimeSpan duration, CancellationToken cancellationToken)
     {
         var wallet = Secp256k1Wallet.Generate();
-        await _chain.GiveAsync(wallet.Address, 1_000_000_000_000);
+        await _chain.FundAsync(wallet.Address, 1_000_000_000_000);
         using var client = new HttpClient();
         using var challenge = await PostAsync(client, null, cancellationToken);
         var offered = JsonNode.Parse(Convert.FromBase64String(challenge.Headers.GetValues("PAYMENT-REQUIRED").Single()))!;
@@ -187,7 +187,7 @@ internal sealed class ShopFigures : IAsyncDisposable
     private async Task<JsonNode> BuyAsync(int server, string url, string method, int concurrency, TimeSpan duration, CancellationToken cancellationToken)
     {
         var key = RandomNumberGenerator.GetHexString(64, lowercase: true);
-        await _chain.GiveAsync(Secp256k1Wallet.FromPrivateKey(Convert.FromHexString(key)).Address, 1_000_000_000_000);
+        await _chain.FundAsync(Secp256k1Wallet.FromPrivateKey(Convert.FromHexString(key)).Address, 1_000_000_000_000);
         using var process = Process.GetProcessById(server);
         var before = process.TotalProcessorTime;
         var figures = await NodeScripts.RunAsync(

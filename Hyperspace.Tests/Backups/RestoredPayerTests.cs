@@ -39,7 +39,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
         await BuyAsync();
         await RestoreAsync();
         await BuyAsync();
-        Assert.Equal(0.02m, Assert.Single(await BothAsync())["accepted"]!.GetValue<decimal>());
+        Assert.Equal(0.02m, Assert.Single(await GetConsistentChannelsAsync())["accepted"]!.GetValue<decimal>());
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
         await BuyAsync();
         await RestoreAsync();
         await BuyAsync();
-        var known = Assert.Single(await BothAsync());
+        var known = Assert.Single(await GetConsistentChannelsAsync());
         Assert.Equal((0.04m, 0.06m), (known["accepted"]!.GetValue<decimal>(), known["deposit"]!.GetValue<decimal>()));
     }
 
@@ -63,12 +63,12 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
         await BuyAsync();
         await BackUpAsync();
         await BuyAsync();
-        var channel = Assert.Single(await BothAsync())["channelId"]!.GetValue<string>();
+        var channel = Assert.Single(await GetConsistentChannelsAsync())["channelId"]!.GetValue<string>();
         await _api.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = channel });
         await BuyAsync();
         await RestoreAsync();
         await BuyAsync();
-        Assert.Equal(["closed 0.02", "open 0.02"], (await BothAsync()).Select(c => $"{c["phase"]} {c["accepted"]}").Order(StringComparer.Ordinal));
+        Assert.Equal(["closed 0.02", "open 0.02"], (await GetConsistentChannelsAsync()).Select(c => $"{c["phase"]} {c["accepted"]}").Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
         _tool.Break(false);
         await RestoreAsync();
         await BuyAsync();
-        var known = Assert.Single(await BothAsync());
+        var known = Assert.Single(await GetConsistentChannelsAsync());
         Assert.Equal((0.03m, 0.02m), (known["accepted"]!.GetValue<decimal>(), known["callRefunds"]!.GetValue<decimal>()));
     }
 
@@ -108,7 +108,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
         await BuyAsync();
         await RestoreAsync();
         await BuyAsync(dearer);
-        Assert.Equal(0.05m, Assert.Single(await BothAsync())["accepted"]!.GetValue<decimal>());
+        Assert.Equal(0.05m, Assert.Single(await GetConsistentChannelsAsync())["accepted"]!.GetValue<decimal>());
     }
 
     private async Task<string> RegisterAsync(decimal price) =>
@@ -181,16 +181,16 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
         )!;
 
     /// <summary>Returns the payer's channels after asserting that the payer, the payee and the ledger agree.</summary>
-    private async Task<IReadOnlyList<JsonNode>> BothAsync()
+    private async Task<IReadOnlyList<JsonNode>> GetConsistentChannelsAsync()
     {
-        static string Told(JsonNode channel) =>
+        static string Describe(JsonNode channel) =>
             $"{channel["channelId"]} {channel["phase"]}: {channel["spent"] ?? channel["accepted"]} of {channel["deposit"]}, {channel["callRefunds"]} "
                 + $"refunded";
         var paying = (await _api.CallAsync("micropayments.channel.list"))!.AsArray().Select(c => c!).ToList();
         var receiving = (await payee.CallAsync("micropayments.channel.list"))["result"]!
             .AsArray()
             .Where(c => c!["peerId"]!.GetValue<string>() == _payer.PeerId);
-        Assert.Equal(receiving.Select(c => Told(c!)).Order(StringComparer.Ordinal), paying.Select(Told).Order(StringComparer.Ordinal));
+        Assert.Equal(receiving.Select(c => Describe(c!)).Order(StringComparer.Ordinal), paying.Select(Describe).Order(StringComparer.Ordinal));
         var audit = (await _api.CallAsync("ledger.audit"))!;
         Assert.True(audit["ok"]!.GetValue<bool>(), audit.ToJsonString());
         return paying;

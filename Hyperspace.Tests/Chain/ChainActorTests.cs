@@ -66,15 +66,15 @@ public sealed class ChainActorTests
     public async Task Same_transaction_is_rebroadcast_after_a_restart()
     {
         await using var on = await StartAsync(confirmations: 0);
-        await on.Chain.AskAsync("evm_setAutomine", false);
+        await on.Chain.CallRpcAsync("evm_setAutomine", false);
         await on.SubmitAsync("a");
         var hash = (
-            await Eventually.SeenAsync(() => on.AskAsync<ChainIntentView>(new ChainCommands.Get("a")), view => view.TransactionHash is not null)
+            await Eventually.PollAsync(() => on.AskAsync<ChainIntentView>(new ChainCommands.Get("a")), view => view.TransactionHash is not null)
         ).TransactionHash;
-        await Eventually.TrueAsync(async () => await on.IsWaitingAsync(hash!));
+        await Eventually.TrueAsync(async () => await on.IsInMempoolAsync(hash!));
         await on.Engine.RestartAsync();
-        await on.Chain.AskAsync("anvil_dropTransaction", hash!);
-        await Eventually.TrueAsync(async () => await on.IsWaitingAsync(hash!));
+        await on.Chain.CallRpcAsync("anvil_dropTransaction", hash!);
+        await Eventually.TrueAsync(async () => await on.IsInMempoolAsync(hash!));
         await on.Engine.RestartAsync();
         await on.Chain.MineAsync();
         var view = await on.AwaitAsync("a");
@@ -86,12 +86,12 @@ public sealed class ChainActorTests
     public async Task Underpriced_transaction_is_replaced_with_the_same_nonce()
     {
         await using var on = await StartAsync(confirmations: 0, Quick with { FeeBumpDelay = TimeSpan.FromMilliseconds(100) });
-        await on.Chain.AskAsync("evm_setAutomine", false);
+        await on.Chain.CallRpcAsync("evm_setAutomine", false);
         await on.SubmitAsync("a");
         var hash = (
-            await Eventually.SeenAsync(() => on.AskAsync<ChainIntentView>(new ChainCommands.Get("a")), view => view.TransactionHash is not null)
+            await Eventually.PollAsync(() => on.AskAsync<ChainIntentView>(new ChainCommands.Get("a")), view => view.TransactionHash is not null)
         ).TransactionHash;
-        await on.Chain.AskAsync("anvil_setNextBlockBaseFeePerGas", "0x1a13b8600");
+        await on.Chain.CallRpcAsync("anvil_setNextBlockBaseFeePerGas", "0x1a13b8600");
         var view = await on.MineUntilAsync("a");
         Assert.Equal(ChainIntentStatus.Confirmed, view.Status);
         Assert.NotEqual(hash, view.TransactionHash);
@@ -105,11 +105,11 @@ public sealed class ChainActorTests
         await on.Chain.MineAsync(5);
         await on.SubmitAsync("a");
         await Eventually.TrueAsync(async () => await on.MintedAsync() == 1);
-        await on.Chain.AskAsync("evm_setAutomine", false);
-        await on.Chain.AskAsync("anvil_reorg", 2, Array.Empty<object>());
+        await on.Chain.CallRpcAsync("evm_setAutomine", false);
+        await on.Chain.CallRpcAsync("anvil_reorg", 2, Array.Empty<object>());
         var pending = await on.AskAsync<ChainIntentView>(new ChainCommands.Get("a"));
         Assert.Equal(ChainIntentStatus.Pending, pending.Status);
-        await Eventually.TrueAsync(async () => await on.IsWaitingAsync(pending.TransactionHash!));
+        await Eventually.TrueAsync(async () => await on.IsInMempoolAsync(pending.TransactionHash!));
         await on.MineUntilAsync("a");
         Assert.Equal(ChainIntentStatus.Confirmed, (await on.AwaitAsync("a")).Status);
         Assert.Equal((1, 1UL), ((int)await on.MintedAsync(), await on.NonceAsync()));
@@ -118,7 +118,7 @@ public sealed class ChainActorTests
     [SkippableFact]
     public async Task Each_intent_is_executed_once_when_the_node_loses_requests_and_responses()
     {
-        await using var on = await StartAsync(confirmations: 1, Quick with { FeeBumpDelay = TimeSpan.FromMilliseconds(50) }, node => new UnclearNode(node));
+        await using var on = await StartAsync(confirmations: 1, Quick with { FeeBumpDelay = TimeSpan.FromMilliseconds(50) }, node => new LossyNode(node));
         var ids = Enumerable.Range(0, 12).Select(i => "mint-" + i).ToList();
         await Task.WhenAll(ids.Select(on.SubmitAsync));
         await on.MineUntilAsync(ids[5]);
@@ -146,7 +146,7 @@ public sealed class ChainActorTests
     private static PeerIdentity Identity(IServiceProvider services) =>
         IdentityStore.LoadOrCreate(services.GetRequiredService<PeerOptions>().DataDirectory, services.GetRequiredService<TimeProvider>());
 
-    private static async Task<Running> StartAsync(int confirmations, ChainPollingOptions? times = null, Func<IEvmNode, IEvmNode>? wrap = null)
+    private static async Task<RunningChain> StartAsync(int confirmations, ChainPollingOptions? times = null, Func<IEvmNode, IEvmNode>? wrap = null)
     {
         var chain = await LocalChain.StartAsync(808080, confirmations);
         var engine = await EngineFixture.StartAsync(
@@ -154,15 +154,15 @@ public sealed class ChainActorTests
             services =>
                 services
                     .AddSingleton(Identity)
-                    .AddSingleton<IEvmNodes>(s => new Wrapped(s.GetRequiredService<EvmChains>(), wrap ?? (node => node)))
+                    .AddSingleton<IEvmNodes>(s => new WrappedNodes(s.GetRequiredService<EvmChains>(), wrap ?? (node => node)))
                     .AddChains(),
             options => options with { Chains = [chain.Options] }
         );
-        await chain.GiveAsync(engine.Services.GetRequiredService<PeerIdentity>().Wallet.Address, 0);
-        return new Running(chain, engine);
+        await chain.FundAsync(engine.Services.GetRequiredService<PeerIdentity>().Wallet.Address, 0);
+        return new RunningChain(chain, engine);
     }
 
-    private sealed record Running(LocalChain Chain, EngineFixture Engine) : IAsyncDisposable
+    private sealed record RunningChain(LocalChain Chain, EngineFixture Engine) : IAsyncDisposable
     {
         public ChainCommands.Submit Submit(string id) =>
             new(id, Chain.Options.ChainId, Hex.Encode(Chain.Options.Token.Address.Span), Hex.Encode(Abi.EncodeCall("mint(address,uint256)", Minted, 1)));
@@ -179,12 +179,12 @@ public sealed class ChainActorTests
             Chain.Node.GetTransactionCountAsync(Engine.Services.GetRequiredService<PeerIdentity>().Wallet.Address, pending: false, default);
 
         /// <summary>Returns whether the node has the transaction but has not mined it yet.</summary>
-        public async Task<bool> IsWaitingAsync(string hash) =>
-            await Chain.AskAsync("eth_getTransactionByHash", hash) is { ValueKind: System.Text.Json.JsonValueKind.Object } transaction
+        public async Task<bool> IsInMempoolAsync(string hash) =>
+            await Chain.CallRpcAsync("eth_getTransactionByHash", hash) is { ValueKind: System.Text.Json.JsonValueKind.Object } transaction
             && transaction.GetProperty("blockNumber").ValueKind == System.Text.Json.JsonValueKind.Null;
 
         public Task<ChainIntentView> MineUntilAsync(string id) =>
-            Eventually.SeenAsync(
+            Eventually.PollAsync(
                 async () =>
                 {
                     await Chain.MineAsync();
@@ -200,13 +200,13 @@ public sealed class ChainActorTests
         }
     }
 
-    private sealed class Wrapped(IEvmNodes nodes, Func<IEvmNode, IEvmNode> wrap) : IEvmNodes
+    private sealed class WrappedNodes(IEvmNodes nodes, Func<IEvmNode, IEvmNode> wrap) : IEvmNodes
     {
         public IEvmNode? FindNode(ulong chainId) => nodes.FindNode(chainId) is { } node ? wrap(node) : null;
     }
 
     /// <summary>A node that randomly loses requests and responses when it is sent a transaction.</summary>
-    private sealed class UnclearNode(IEvmNode node) : IEvmNode
+    private sealed class LossyNode(IEvmNode node) : IEvmNode
     {
         private static readonly Random Random = new(5);
 

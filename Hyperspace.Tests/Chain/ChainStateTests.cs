@@ -16,7 +16,7 @@ public class ChainStateTests
     [Property(MaxTest = 400)]
     public void Each_intent_is_eventually_executed_exactly_once(int seed)
     {
-        var history = new History(seed);
+        var history = new Simulation(seed);
         for (var step = 0; step < 120; step++)
         {
             history.Step();
@@ -29,8 +29,8 @@ public class ChainStateTests
     public void Submit_is_idempotent_and_a_different_intent_with_the_same_id_conflicts()
     {
         var state = new ChainState();
-        var chains = new OneChain(2);
-        var submit = new ChainCommands.Submit("close-1", OneChain.Id, "0x" + new string('1', 40), "0xabcd");
+        var chains = new SingleChain(2);
+        var submit = new ChainCommands.Submit("close-1", SingleChain.Id, "0x" + new string('1', 40), "0xabcd");
         var (happened, _) = state.Decide(submit, chains, DateTimeOffset.UnixEpoch);
         state = state.Apply(happened!);
         Assert.Equal((null, null), state.Decide(submit, chains, DateTimeOffset.UnixEpoch));
@@ -50,14 +50,14 @@ public class ChainStateTests
     public void Malformed_intent_is_rejected(string id, string to, string data, string code) =>
         Assert.Equal(
             code,
-            new ChainState().Decide(new ChainCommands.Submit(id, OneChain.Id, to, data), new OneChain(2), DateTimeOffset.UnixEpoch).Refusal!.Code
+            new ChainState().Decide(new ChainCommands.Submit(id, SingleChain.Id, to, data), new SingleChain(2), DateTimeOffset.UnixEpoch).Refusal!.Code
         );
 
     [Fact]
     public void Intent_for_an_unconfigured_chain_is_rejected_with_a_remedy()
     {
         var refusal = new ChainState()
-            .Decide(new ChainCommands.Submit("a", 1, "0x" + new string('1', 40), "0x"), new OneChain(2), DateTimeOffset.UnixEpoch)
+            .Decide(new ChainCommands.Submit("a", 1, "0x" + new string('1', 40), "0x"), new SingleChain(2), DateTimeOffset.UnixEpoch)
             .Refusal!;
         Assert.Equal(ErrorCodes.ChainNotConfigured, refusal.Code);
         Assert.Contains("chains.json", refusal.Message, StringComparison.Ordinal);
@@ -66,7 +66,7 @@ public class ChainStateTests
     [Fact]
     public void Fee_never_exceeds_the_limit_regardless_of_the_reported_gas_price()
     {
-        var history = new History(1) { Price = new GasPrice(1_000_000_000_000_000, 1_000_000_000_000_000) };
+        var history = new Simulation(1) { Price = new GasPrice(1_000_000_000_000_000, 1_000_000_000_000_000) };
         history.Submit();
         for (var i = 0; i < 50; i++)
         {
@@ -81,7 +81,7 @@ public class ChainStateTests
     [Fact]
     public void Stuck_transaction_gets_a_bounded_number_of_fee_bumps_with_the_same_nonce()
     {
-        var history = new History(1) { Price = new GasPrice(1, 1) };
+        var history = new Simulation(1) { Price = new GasPrice(1, 1) };
         history.Submit();
         for (var i = 0; i < 60; i++)
         {
@@ -102,14 +102,14 @@ public class ChainStateTests
     public void Intent_whose_nonce_was_used_elsewhere_is_rejected_only_after_many_blocks()
     {
         var state = new ChainState();
-        var chains = new OneChain(2);
-        var wallet = new QuickWallet();
+        var chains = new SingleChain(2);
+        var wallet = new FakeWallet();
         var now = DateTimeOffset.UnixEpoch;
-        var (submitted, _) = state.Decide(new ChainCommands.Submit("a", OneChain.Id, "0x" + new string('1', 40), "0x"), chains, now);
+        var (submitted, _) = state.Decide(new ChainCommands.Submit("a", SingleChain.Id, "0x" + new string('1', 40), "0x"), chains, now);
         state = state.Apply(submitted!);
         ChainDecision Look(ulong head, ulong count)
         {
-            var asked = state.CreateQuery(OneChain.Id)!;
+            var asked = state.CreateQuery(SingleChain.Id)!;
             var decision = state.Decide(
                 asked,
                 new ChainQueryResult(
@@ -138,13 +138,13 @@ public class ChainStateTests
         Assert.Empty(Look(142, 1).Events);
         Assert.Empty(Look(142 + 65, 1).Events);
         Assert.IsType<ChainEvents.Rejected>(Assert.Single(Look(142 + 66, 1).Events));
-        Assert.Null(state.CreateQuery(OneChain.Id));
+        Assert.Null(state.CreateQuery(SingleChain.Id));
     }
 
     [Fact]
     public void Estimated_revert_is_ignored_while_an_earlier_transaction_is_pending()
     {
-        var history = new History(1) { Reverts = _ => null };
+        var history = new Simulation(1) { Reverts = _ => null };
         history.Submit();
         history.Round();
         history.Submit();
@@ -156,7 +156,7 @@ public class ChainStateTests
         Assert.Equal(2, history.Journal.OfType<ChainEvents.Executed>().Count());
     }
 
-    private sealed class OneChain(int confirmations) : IChains
+    private sealed class SingleChain(int confirmations) : IChains
     {
         public const ulong Id = 808080;
 
@@ -176,12 +176,12 @@ public class ChainStateTests
     }
 
     /// <summary>A seeded random simulation of a peer and a chain.</summary>
-    private sealed class History(int seed)
+    private sealed class Simulation(int seed)
     {
         private readonly Random _random = new(seed);
-        private readonly OneChain _chains = new(new Random(seed).Next(0, 4));
+        private readonly SingleChain _chains = new(new Random(seed).Next(0, 4));
         private readonly ModelChain _chain = new();
-        private readonly QuickWallet _wallet = new();
+        private readonly FakeWallet _wallet = new();
         private readonly HashSet<string> _executed = [];
         private ChainState _state = new();
         private DateTimeOffset _now = DateTimeOffset.UnixEpoch;
@@ -210,10 +210,10 @@ public class ChainStateTests
                     _chain.Mine(_random.Next(3));
                     break;
                 case 8:
-                    _chain.Reorganise(_random.Next(_chains.All[0].Confirmations + 1), () => _random.Next(3) == 0);
+                    _chain.Reorganize(_random.Next(_chains.All[0].Confirmations + 1), () => _random.Next(3) == 0);
                     break;
                 case 9:
-                    _chain.Forget(_random.Next(10));
+                    _chain.Evict(_random.Next(10));
                     break;
                 case 10:
                     Price = new GasPrice(_random.Next(1, 2_000_000_000), _random.Next(1, 2_000_000));
@@ -231,7 +231,7 @@ public class ChainStateTests
             var id = !anew && _submitted > 0 && _random.Next(4) == 0 ? _random.Next(_submitted) : _submitted++;
             var submit = new ChainCommands.Submit(
                 $"intent-{id}",
-                OneChain.Id,
+                SingleChain.Id,
                 "0x" + new string('1', 40),
                 "0x" + id.ToString("x8", System.Globalization.CultureInfo.InvariantCulture)
             );
@@ -247,12 +247,12 @@ public class ChainStateTests
         /// <param name="lost">The message to lose: 0 for the transaction, 1 for the node's response.</param>
         public void Round(int crash = 0, int lost = 2)
         {
-            if (_state.CreateQuery(OneChain.Id) is not { } questions)
+            if (_state.CreateQuery(SingleChain.Id) is not { } questions)
             {
                 return;
             }
 
-            var decision = _state.Decide(questions, _chain.Answer(questions, Price, Reverts), _chains.All[0], _wallet, Times, _now);
+            var decision = _state.Decide(questions, _chain.Query(questions, Price, Reverts), _chains.All[0], _wallet, Times, _now);
             if (crash == 1)
             {
                 Restart();
@@ -315,7 +315,7 @@ public class ChainStateTests
             _state = _state.Apply(written);
             if (written is ChainEvents.Signed signed)
             {
-                _chain.Journalled(signed);
+                _chain.RecordPersisted(signed);
             }
 
             if (written is ChainEvents.Executed)

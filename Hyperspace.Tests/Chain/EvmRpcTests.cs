@@ -25,7 +25,7 @@ public sealed class EvmRpcTests
     [InlineData("""{"jsonrpc":"2.0","id":ID,"error":{"code":-32000,"message":"bad key s3cr3t-key-of-mine at /v2/S3CR3T-KEY-OF-MINE"}}""", "bad key …")]
     public async Task Response_is_parsed_strictly(string body, string? error)
     {
-        await using var node = new OddNode(id => body.Replace("ID", id, StringComparison.Ordinal));
+        await using var node = new ScriptedNode(id => body.Replace("ID", id, StringComparison.Ordinal));
         using var rpc = new EvmRpc(node.Options);
         if (error is null)
         {
@@ -41,16 +41,16 @@ public sealed class EvmRpcTests
     [Fact]
     public async Task Node_of_another_chain_gets_no_requests_after_the_chain_id_check()
     {
-        await using var node = new OddNode(id => $$"""{"jsonrpc":"2.0","id":{{id}},"result":"0x1"}""", chainId: 5);
+        await using var node = new ScriptedNode(id => $$"""{"jsonrpc":"2.0","id":{{id}},"result":"0x1"}""", chainId: 5);
         using var rpc = new EvmRpc(node.Options);
         Assert.Contains("serves chain 5", (await Assert.ThrowsAsync<IOException>(() => rpc.GetBlockNumberAsync(default))).Message, StringComparison.Ordinal);
-        Assert.Equal(1, node.Asked);
+        Assert.Equal(1, node.RequestCount);
     }
 
     [Fact]
     public async Task Unreachable_node_timeout_and_oversized_response_fail_without_leaking_the_url()
     {
-        var node = new OddNode(id => new string(' ', 2 * 1024 * 1024) + id);
+        var node = new ScriptedNode(id => new string(' ', 2 * 1024 * 1024) + id);
         using var endless = new EvmRpc(node.Options);
         Assert.DoesNotContain(Secret, (await Assert.ThrowsAsync<IOException>(() => endless.GetBlockNumberAsync(default))).ToString(), StringComparison.Ordinal);
         await node.DisposeAsync();
@@ -58,7 +58,7 @@ public sealed class EvmRpcTests
         var gone = await Assert.ThrowsAsync<IOException>(() => away.GetBlockNumberAsync(default));
         Assert.Contains("is unreachable", gone.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("127.0.0.1", gone.Message, StringComparison.Ordinal);
-        await using var silent = new OddNode(_ => null);
+        await using var silent = new ScriptedNode(_ => null);
         using var waiting = new EvmRpc(silent.Options, TimeSpan.FromMilliseconds(100));
         Assert.Contains("did not respond within", (await Assert.ThrowsAsync<IOException>(() => waiting.GetBlockNumberAsync(default))).Message, StringComparison.Ordinal);
     }
@@ -75,14 +75,14 @@ public sealed class EvmRpcTests
     }
 
     /// <summary>A node that returns its chain ID and otherwise a scripted response. A null response leaves the request unanswered.</summary>
-    private sealed class OddNode : IAsyncDisposable
+    private sealed class ScriptedNode : IAsyncDisposable
     {
         private readonly HttpListener _listener = new();
         private readonly Task _serving;
         private readonly CancellationTokenSource _stopped = new();
-        private int _asked;
+        private int _requestCount;
 
-        public OddNode(Func<string, string?> answer, ulong chainId = 808080)
+        public ScriptedNode(Func<string, string?> answer, ulong chainId = 808080)
         {
             using var probe = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
             probe.Start();
@@ -102,7 +102,7 @@ public sealed class EvmRpcTests
 
         public ChainOptions Options { get; }
 
-        public int Asked => _asked;
+        public int RequestCount => _requestCount;
 
         public async ValueTask DisposeAsync()
         {
@@ -126,7 +126,7 @@ public sealed class EvmRpcTests
                     return;
                 }
 
-                Interlocked.Increment(ref _asked);
+                Interlocked.Increment(ref _requestCount);
                 var question = await JsonSerializer.DeserializeAsync<JsonElement>(context.Request.InputStream);
                 var id = question.GetProperty("id").GetRawText();
                 var body =

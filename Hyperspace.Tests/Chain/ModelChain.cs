@@ -36,7 +36,7 @@ internal sealed class ModelChain
     public IEnumerable<ChainEvents.Signed> Executed => _blocks.SelectMany(b => b.Transactions);
 
     /// <summary>Records that a transaction was persisted. Only persisted transactions may be sent.</summary>
-    public void Journalled(ChainEvents.Signed signed) => _signed[Hex.Encode(signed.Raw.Span)] = signed;
+    public void RecordPersisted(ChainEvents.Signed signed) => _signed[Hex.Encode(signed.Raw.Span)] = signed;
 
     /// <summary>Handles a raw transaction as a node would. Returns the error, or null if the transaction was accepted.</summary>
     public string? Send(ReadOnlyMemory<byte> raw)
@@ -76,7 +76,7 @@ internal sealed class ModelChain
     }
 
     /// <summary>Replaces the last blocks with empty ones. Their transactions return to the mempool or are dropped.</summary>
-    public void Reorganise(int depth, Func<bool> forgets)
+    public void Reorganize(int depth, Func<bool> forgets)
     {
         depth = Math.Min(depth, _blocks.Count - 1);
         var taken = _blocks.TakeLast(depth).SelectMany(b => b.Transactions).ToList();
@@ -92,7 +92,7 @@ internal sealed class ModelChain
         }
     }
 
-    public void Forget(int which)
+    public void Evict(int which)
     {
         if (_mempool.Count > 0)
         {
@@ -101,7 +101,7 @@ internal sealed class ModelChain
     }
 
     /// <summary>Returns the result that a node would return for the query.</summary>
-    public ChainQueryResult Answer(ChainQuery questions, GasPrice price, Func<ChainIntent, string?> revert)
+    public ChainQueryResult Query(ChainQuery questions, GasPrice price, Func<ChainIntent, string?> revert)
     {
         var sightings = new Dictionary<string, MinedTransaction>();
         foreach (var intent in questions.InFlight)
@@ -129,7 +129,7 @@ internal sealed class ModelChain
 }
 
 /// <summary>A wallet that produces cheap fake signatures, which are never verified.</summary>
-internal sealed class QuickWallet : IWallet
+internal sealed class FakeWallet : IWallet
 {
     public ReadOnlyMemory<byte> Address { get; } = Enumerable.Repeat((byte)7, 20).ToArray();
 

@@ -54,7 +54,7 @@ internal sealed class LocalCluster : IAsyncDisposable
     }
 
     /// <summary>Starts a process that tries to join the cluster.</summary>
-    public Member Invite(Func<PeerOptions, PeerOptions>? differs = null, Func<GatewayEntry, GatewayEntry>? shown = null)
+    public Member StartMember(Func<PeerOptions, PeerOptions>? differs = null, Func<GatewayEntry, GatewayEntry>? shown = null)
     {
         var entry = _options.Database!.Status.Gateway!;
         var options = _options with
@@ -71,12 +71,12 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>Starts a member and waits until it has joined and is known to all shard regions of the gateway.</summary>
     public async Task<Member> JoinAsync()
     {
-        var member = Invite();
+        var member = StartMember();
         await Eventually.TrueAsync(() => member.Status.IsMember, 60);
         var (sharding, address) = (ClusterSharding.Get(Gateway.System), Cluster.Get(member.System).SelfAddress);
         foreach (var region in sharding.ShardTypeNames.Select(sharding.ShardRegion))
         {
-            await Eventually.SeenAsync(
+            await Eventually.PollAsync(
                 () => region.Ask<CurrentRegions>(GetCurrentRegions.Instance, TimeSpan.FromSeconds(20)),
                 known => known.Regions.Contains(address)
             );
@@ -208,14 +208,14 @@ internal sealed class LocalCluster : IAsyncDisposable
 
         public Member(PeerOptions options)
         {
-            (Status, _member) = (options.Database!.Status, new ClusterMember(options, new LogSettings(LogLevel.Warning), said => Said = said));
+            (Status, _member) = (options.Database!.Status, new ClusterMember(options, new LogSettings(LogLevel.Warning), said => JoinProblem = said));
             _member.Start();
         }
 
         public ProcessStatus Status { get; }
 
         /// <summary>The reason why the process cannot join, or null if none was reported.</summary>
-        public string? Said { get; private set; }
+        public string? JoinProblem { get; private set; }
 
         public IServiceProvider Services => _member.Services!;
 

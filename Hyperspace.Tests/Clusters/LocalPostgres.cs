@@ -84,7 +84,7 @@ public class LocalPostgres
         _server = Start([.. AsUser, Path.Combine(_programs!, "postgres"), .. options]);
         _ = _server.StandardError.ReadToEndAsync();
         _ = _server.StandardOutput.ReadToEndAsync();
-        await Eventually.TrueAsync(AnswersAsync, what: "the server accepts connections");
+        await Eventually.TrueAsync(AcceptsConnectionsAsync, what: "the server accepts connections");
     }
 
     /// <summary>Stops the server and deletes its data.</summary>
@@ -104,7 +104,7 @@ public class LocalPostgres
 
     private string ConnectionTo(string name) => $"Host=127.0.0.1;Port={_port};Username=ada;Password=\"{Password}\";Database={name};Pooling=false";
 
-    private async Task<bool> AnswersAsync()
+    private async Task<bool> AcceptsConnectionsAsync()
     {
         try
         {

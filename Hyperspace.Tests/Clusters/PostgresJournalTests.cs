@@ -208,7 +208,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
     private sealed class Counter : ReceivePersistentActor
     {
         private int _count;
-        private IActorRef _asker = ActorRefs.Nobody;
+        private IActorRef _caller = ActorRefs.Nobody;
 
         public Counter(string id)
         {
@@ -227,11 +227,11 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
                 word => word == "delete",
                 _ =>
                 {
-                    _asker = Sender;
+                    _caller = Sender;
                     DeleteMessages(LastSequenceNr);
                 }
             );
-            Command<DeleteMessagesSuccess>(_ => _asker.Tell("deleted"));
+            Command<DeleteMessagesSuccess>(_ => _caller.Tell("deleted"));
         }
 
         public override string PersistenceId { get; }

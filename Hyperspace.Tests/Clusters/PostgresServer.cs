@@ -5,15 +5,15 @@ namespace Hyperspace.Tests.Clusters;
 /// </summary>
 public sealed class PostgresServer : LocalPostgres, IAsyncLifetime
 {
-    private bool _isThere;
+    private bool _isAvailable;
 
     /// <summary>Starts the server and waits until it is ready.</summary>
-    public async Task InitializeAsync() => _isThere = Thorough.IsOn && await TryBeginAsync();
+    public async Task InitializeAsync() => _isAvailable = Thorough.IsEnabled && await TryBeginAsync();
 
     /// <summary>Creates an empty database, or skips the test if PostgreSQL is not available.</summary>
     public Task<string> CreateAsync()
     {
-        Skip.If(!_isThere, Missing);
+        Skip.If(!_isAvailable, Missing);
         return CreateDatabaseAsync();
     }
 

@@ -82,7 +82,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         var options = await OptionsAsync();
         var run = await RunAsync(options with { Database = null }, RecordAsync);
         await RunAsync(options, api => api.CallAsync("memory.list"));
-        await RunAsync(Elsewhere(options), api => HasAllAsync(api, run));
+        await RunAsync(WithNewDataDirectory(options), api => AssertHasAllDataAsync(api, run));
     }
 
     [ThoroughFact]
@@ -90,7 +90,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     {
         var options = await OptionsAsync();
         await RunAsync(options, api => api.CallAsync("ledger.audit"));
-        var (next, term) = (Elsewhere(options), options with { Database = options.Database! with { Term = 1 } });
+        var (next, term) = (WithNewDataDirectory(options), options with { Database = options.Database! with { Term = 1 } });
         var grant = new StorageGrant("buyer", 1 << 20, DateTimeOffset.FromUnixTimeSeconds(4_000_000_000));
         await using (var notes = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(term, Akka.Event.NoLogger.Instance)))
         {
@@ -185,7 +185,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     {
         var options = await OptionsAsync();
         await RunAsync(options with { Database = null }, api => api.CallAsync("memory.store", new JsonObject { ["content"] = "from files" }));
-        await RunAsync(Elsewhere(options), api => api.CallAsync("memory.store", new JsonObject { ["content"] = "acknowledged" }));
+        await RunAsync(WithNewDataDirectory(options), api => api.CallAsync("memory.store", new JsonObject { ["content"] = "acknowledged" }));
         var refused = await Assert.ThrowsAsync<CommandException>(() => PeerProcess.StartAsync(options, 0, default));
         Assert.Contains("recreate the database", refused.Message, StringComparison.Ordinal);
         await using var kept = new NoteStore(options.DataDirectory);
@@ -208,7 +208,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             RandomAccess.Write(file, Enumerable.Repeat((byte)'-', 4096).ToArray(), page * 4096);
         }
 
-        await RunAsync(options, api => HasAllAsync(api, run));
+        await RunAsync(options, api => AssertHasAllDataAsync(api, run));
     }
 
     /// <summary>Older versions stored copies of whole files, plus the records that they had acknowledged since the last copy.</summary>
@@ -221,7 +221,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await using (var connection = PostgresConnection.Open(url))
         {
             await ExecuteAsync("TRUNCATE hyperspace.store_rows, hyperspace.store_writers");
-            await ExecuteAsync("INSERT INTO hyperspace.late_records (file, record) VALUES ($1, $2)", NoteStore.FileName, TakeOwnNote(first).ToByteArray());
+            await ExecuteAsync("INSERT INTO hyperspace.late_records (file, record) VALUES ($1, $2)", NoteStore.FileName, RemoveLocalNote(first).ToByteArray());
             foreach (var name in (string[])[NoteStore.FileName, ExperienceFile.FileName, MatrixStore.FileName])
             {
                 SqliteFile.Open(Path.Combine(first, name), "DROP TABLE outbox; DROP TABLE replica; PRAGMA wal_checkpoint(TRUNCATE)").Dispose();
@@ -236,14 +236,14 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             }
         }
 
-        await RunAsync(Elsewhere(options), api => HasAllAsync(api, run));
+        await RunAsync(WithNewDataDirectory(options), api => AssertHasAllDataAsync(api, run));
         await using var after = PostgresConnection.Open(url);
         await using var left = after.Command("SELECT (SELECT count(*) FROM hyperspace.late_records) + count(*) FROM hyperspace.files WHERE name LIKE '%.db'");
         Assert.Equal(0L, await left.ExecuteScalarAsync());
-        await RunAsync(Elsewhere(options), api => HasAllAsync(api, run, votes: 2));
+        await RunAsync(WithNewDataDirectory(options), api => AssertHasAllDataAsync(api, run, votes: 2));
     }
 
-    private static LateNotes TakeOwnNote(string directory)
+    private static LateNotes RemoveLocalNote(string directory)
     {
         using var file = SqliteFile.Open(Path.Combine(directory, NoteStore.FileName));
         using var take = file.Command("DELETE FROM records WHERE vnode = -1 RETURNING id, bytes");
@@ -279,14 +279,14 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
                 "matrix.feedback",
                 new JsonObject
                 {
-                    ["id"] = $"{RatingsTests.Who(1).PeerId}/tides",
+                    ["id"] = $"{RatingsTests.CreateIdentity(1).PeerId}/tides",
                     ["query"] = "when is high tide",
                     ["vote"] = 1,
                 }
             )
         )!["outcomes"]!.GetValue<int>();
 
-    private static async Task<bool> HasAllAsync(ApiClient api, string run, int votes = 1)
+    private static async Task<bool> AssertHasAllDataAsync(ApiClient api, string run, int votes = 1)
     {
         Assert.Equal("The harbour opens at six.", Assert.Single((await api.CallAsync("memory.list"))!.AsArray())!["content"]!.GetValue<string>());
         await api.CallAsync("selfImproving.get", new JsonObject { ["taskType"] = "stores", ["trajectoryId"] = run });
@@ -301,7 +301,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         return await work(api);
     }
 
-    private PeerOptions Elsewhere(PeerOptions options)
+    private PeerOptions WithNewDataDirectory(PeerOptions options)
     {
         var directory = _directories.Next();
         ClusterKeys.Read(options.DataDirectory).WriteTo(directory);

@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests a peer with two real processes on PostgreSQL that sells a tool of an MCP server. Both processes run the server.</summary>
 [Collection(PostgresCollection.Name)]
-public class StandbyProcessesTests(PostgresServer server, McpPartner partner) : IClassFixture<McpPartner>
+public class StandbyProcessesTests(PostgresServer server, McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
     private const string Secret = "do-not-tell-anybody";
 
@@ -62,17 +62,17 @@ public class StandbyProcessesTests(PostgresServer server, McpPartner partner) : 
 
             Task<IReadOnlyList<ProcessInfo>> MembersAsync() => ProcessInfo.ListAsync(PostgresServer.Parse(url), default);
 
-            await Eventually.SeenAsync(MembersAsync, members => members.Count == 2);
+            await Eventually.PollAsync(MembersAsync, members => members.Count == 2);
             var other = (await MembersAsync()).Single(member => !member.IsLeader).ProcessId;
             var here = CallAsync("wait");
-            await Eventually.SeenAsync(MembersAsync, members => members[0].InFlightCallCount == 1);
+            await Eventually.PollAsync(MembersAsync, members => members[0].InFlightCallCount == 1);
             await pair.UntilAsync("a call runs on the follower", async () =>
                 (await CallAsync("where"))!["content"]!.GetValue<string>().EndsWith($" {other}", StringComparison.Ordinal)
             );
 
             // Both calls are paid. One of them fails when its process is killed.
             var there = CallAsync("wait");
-            await Eventually.SeenAsync(MembersAsync, members => members.All(member => member.InFlightCallCount == 1));
+            await Eventually.PollAsync(MembersAsync, members => members.All(member => member.InFlightCallCount == 1));
             var status = await Cli.RunAsync(shared, "cluster", "status", "--json", "--data", pair.PayeeData);
             Assert.All(JsonNode.Parse(status.Output)!.AsArray(), row => Assert.Equal(1, row!["calls"]!.GetValue<int>()));
             await PostgresServer.RunAsync("kill", "-KILL", $"{other}");

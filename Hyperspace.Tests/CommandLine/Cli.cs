@@ -37,11 +37,11 @@ internal static class Cli
     public static async Task<CliResult> RunAsync(IReadOnlyDictionary<string, string>? environment, params IEnumerable<string> arguments)
     {
         using var process = Start(environment, arguments);
-        return await EndAsync(process);
+        return await WaitForExitAsync(process);
     }
 
     /// <summary>Waits for a process to exit, and kills it on timeout.</summary>
-    public static async Task<CliResult> EndAsync(Process process)
+    public static async Task<CliResult> WaitForExitAsync(Process process)
     {
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();

@@ -48,17 +48,17 @@ public sealed class ConfigurationFileTests : IDisposable
     public async Task Invalid_file_is_a_usage_error_that_names_the_file(string text, string named)
     {
         await File.WriteAllTextAsync(FileName, text);
-        var told = await Cli.RunAsync(null, "config", "--data", _directory.FullName);
-        Assert.Equal(2, told.ExitCode);
-        Assert.Contains(FileName, told.Errors, StringComparison.Ordinal);
-        Assert.Contains(named, told.Errors, StringComparison.Ordinal);
+        var cliResult = await Cli.RunAsync(null, "config", "--data", _directory.FullName);
+        Assert.Equal(2, cliResult.ExitCode);
+        Assert.Contains(FileName, cliResult.Errors, StringComparison.Ordinal);
+        Assert.Contains(named, cliResult.Errors, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Settings_are_printed_with_their_sources()
     {
         await File.WriteAllTextAsync(FileName, """{"profile":"light"}""");
-        var told = await Cli.RunAsync(
+        var cliResult = await Cli.RunAsync(
             new Dictionary<string, string> { ["HYPERSPACE_PROFILE"] = "relay" },
             "config",
             "--print",
@@ -67,7 +67,7 @@ public sealed class ConfigurationFileTests : IDisposable
             "--data",
             _directory.FullName
         );
-        var rows = told.Output.Split('\n').Select(line => string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries))).ToList();
+        var rows = cliResult.Output.Split('\n').Select(line => string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries))).ToList();
         Assert.Contains("profile relay HYPERSPACE_PROFILE", rows);
         Assert.Contains("max-credit 3 --max-credit", rows);
         Assert.Contains("api-port 7420 default", rows);

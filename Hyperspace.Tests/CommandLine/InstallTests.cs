@@ -94,7 +94,7 @@ public sealed class InstallTests : IAsyncLifetime
     [InlineData("a program that does not start", "libexample is missing")]
     [InlineData("no address", "HYPERSPACE_DOWNLOAD_URL")]
     [InlineData("nothing there", "Failed to download")]
-    public async Task Failed_install_reports_the_cause_and_installs_nothing(string problem, string told)
+    public async Task Failed_install_reports_the_cause_and_installs_nothing(string problem, string expected)
     {
         await ReleaseAsync("first", problem == "a program that does not start" ? "echo libexample is missing >&2; exit 127" : "");
         var sums = Path.Combine(Released, "SHA256SUMS");
@@ -126,7 +126,7 @@ public sealed class InstallTests : IAsyncLifetime
 
         var result = await Shell.RunAsync($"curl -fsSL {Url}/install.sh | sh", _environment);
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains(told, result.Errors, StringComparison.Ordinal);
+        Assert.Contains(expected, result.Errors, StringComparison.Ordinal);
         Assert.True(!File.Exists(Command) || await File.ReadAllTextAsync(Command) == "mine");
         Assert.False(File.Exists(Path.Combine(Home, ".bashrc")));
         Assert.Empty(Directory.Exists(Programs) ? Directory.EnumerateFileSystemEntries(Programs) : []);

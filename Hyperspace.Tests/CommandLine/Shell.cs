@@ -24,7 +24,7 @@ internal static class Shell
         }
 
         using var process = Process.Start(start)!;
-        return await Cli.EndAsync(process);
+        return await Cli.WaitForExitAsync(process);
     }
 
     /// <summary>Runs a script, asserts that it exits with code 0, and returns its standard output.</summary>

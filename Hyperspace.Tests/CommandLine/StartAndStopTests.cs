@@ -26,7 +26,7 @@ public sealed class StartAndStopTests : IDisposable
         var address = Path.Combine(Data, PeerLocation.UrlFileName);
         Assert.True(File.Exists(address));
         Terminate(peer);
-        var result = await Cli.EndAsync(peer);
+        var result = await Cli.WaitForExitAsync(peer);
         Assert.Equal(0, result.ExitCode);
         Assert.All(result.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries), line => Assert.Contains(" info ", line, StringComparison.Ordinal));
         Assert.False(File.Exists(address));
@@ -38,7 +38,7 @@ public sealed class StartAndStopTests : IDisposable
         using var peer = Cli.Start(null, Arguments(Data));
         await Eventually.TrueAsync(() => File.Exists(Path.Combine(Data, "lock")), timeoutSeconds: 60);
         Terminate(peer);
-        var result = await Cli.EndAsync(peer);
+        var result = await Cli.WaitForExitAsync(peer);
         Assert.InRange(result.ExitCode, 0, 1);
         Assert.DoesNotContain("   at ", result.Errors, StringComparison.Ordinal);
     }
@@ -69,7 +69,7 @@ public sealed class StartAndStopTests : IDisposable
                 break;
         }
 
-        Told(await Cli.RunAsync(null, Arguments(Data)), named);
+        AssertJsonError(await Cli.RunAsync(null, Arguments(Data)), named);
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class StartAndStopTests : IDisposable
         using var other = new TcpListener(IPAddress.Loopback, 0);
         other.Start();
         var port = ((IPEndPoint)other.LocalEndpoint).Port;
-        Told(await Cli.RunAsync(null, [.. Arguments(Data).Where(a => a != "0" && a != "--api-port"), "--api-port", $"{port}"]), $"{port}");
+        AssertJsonError(await Cli.RunAsync(null, [.. Arguments(Data).Where(a => a != "0" && a != "--api-port"), "--api-port", $"{port}"]), $"{port}");
         Assert.False(File.Exists(Path.Combine(Data, "journal.db")));
     }
 
@@ -138,11 +138,11 @@ public sealed class StartAndStopTests : IDisposable
         using var peer = Cli.Start(ports, "start", "--json", "--data", Data, "--max-credit", "3");
         Assert.Contains("ready", await peer.StandardOutput.ReadLineAsync(), StringComparison.Ordinal);
         Terminate(peer);
-        await Cli.EndAsync(peer);
+        await Cli.WaitForExitAsync(peer);
         Assert.Equal("""["--max-credit","3"]""", await File.ReadAllTextAsync(Path.Combine(Data, "start-options")));
     }
 
-    private static void Told(CliResult result, string named)
+    private static void AssertJsonError(CliResult result, string named)
     {
         Assert.Equal(1, result.ExitCode);
         Assert.Empty(result.Errors);

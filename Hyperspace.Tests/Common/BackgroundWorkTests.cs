@@ -15,8 +15,8 @@ public sealed class BackgroundWorkTests : IDisposable
     [Fact]
     public void Work_is_listed_after_two_seconds_and_logged_with_its_progress_after_ten()
     {
-        var said = "";
-        using (var work = BackgroundWork.For(_peer).Begin("Indexing the documents of /docs", () => said, _time, _log.Add))
+        var lastOutput = "";
+        using (var work = BackgroundWork.For(_peer).Begin("Indexing the documents of /docs", () => lastOutput, _time, _log.Add))
         {
             _time.Advance(TimeSpan.FromSeconds(1.9));
             Assert.Empty(BackgroundWork.For(_peer).InProgress);
@@ -24,7 +24,7 @@ public sealed class BackgroundWorkTests : IDisposable
             _time.Advance(TimeSpan.FromSeconds(0.1));
             Assert.Equal("Indexing the documents of /docs: 3 of 10, 2 s elapsed", Assert.Single(BackgroundWork.For(_peer).InProgress).ToString());
             Assert.Empty(_log);
-            said = "fetching";
+            lastOutput = "fetching";
             _time.Advance(TimeSpan.FromSeconds(8));
             Assert.Equal(["Indexing the documents of /docs: 3 of 10, 10 s elapsed. Last output: fetching"], _log);
             _time.Advance(TimeSpan.FromSeconds(1));

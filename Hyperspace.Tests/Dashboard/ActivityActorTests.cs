@@ -10,7 +10,7 @@ using ConnectedPeer = Hyperspace.Contracts.Transport.ConnectedPeer;
 
 namespace Hyperspace.Tests.Dashboard;
 
-public class ActivityActorTests : PatientTestKit
+public class ActivityActorTests : LongTimeoutTestKit
 {
     private static readonly PeerId Self = PeerId.Parse("12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp");
     private readonly IActorRef _activity;
@@ -29,13 +29,13 @@ public class ActivityActorTests : PatientTestKit
         Assert.Empty(ExpectMsg<PeerEvents>().Events);
         _activity.Tell(new PeerUp(new ConnectedPeer("p", [], [], "")));
         _activity.Tell(new CallServed("search", new("p"), Amount.MicroUsdc(1500), true, TimeSpan.FromMilliseconds(2), null));
-        List<PeerEvent> told = [.. ExpectMsg<PeerEvents>().Events];
-        while (told.Count < 2)
+        List<PeerEvent> received = [.. ExpectMsg<PeerEvents>().Events];
+        while (received.Count < 2)
         {
-            told.AddRange(ExpectMsg<PeerEvents>().Events);
+            received.AddRange(ExpectMsg<PeerEvents>().Events);
         }
 
-        Assert.Equal([("connected", "", 0), ("sale", "search", 0.0015m)], told.Select(e => (e.Kind, e.Name, e.Amount)));
+        Assert.Equal([("connected", "", 0), ("sale", "search", 0.0015m)], received.Select(e => (e.Kind, e.Name, e.Amount)));
     }
 
     [Fact]

@@ -92,7 +92,7 @@ public class OnnxEmbedderTests
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(6, embedder: tiny.Model);
         alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
-        var hits = await Eventually.SeenAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
+        var hits = await Eventually.PollAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
         Assert.Equal("umbrella", hits[0].Capability.Name);
         Assert.Contains("semantically similar", hits[0].Why, StringComparison.Ordinal);
     }

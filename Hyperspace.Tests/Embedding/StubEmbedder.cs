@@ -23,13 +23,13 @@ internal sealed class StubEmbedder : IAsyncDisposable
     public static async Task<StubEmbedder> StartAsync(Func<string, float[]> embed)
     {
         var stub = new StubEmbedder { Embed = embed };
-        stub._app = await LoopbackSite.StartAsync(app => app.MapPost("/{**path}", stub.AnswerAsync));
+        stub._app = await LoopbackSite.StartAsync(app => app.MapPost("/{**path}", stub.HandleRequestAsync));
         return stub;
     }
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
-    private async Task AnswerAsync(HttpContext context)
+    private async Task HandleRequestAsync(HttpContext context)
     {
         var body = (await JsonNode.ParseAsync(context.Request.Body))!;
         if (Fails || context.Request.Path.Value is not ("/v1/embeddings" or "/api/embed"))

@@ -12,7 +12,7 @@ namespace Hyperspace.Tests.Engine;
 
 /// <summary>
 /// Runs the real engine in its own host, with SQLite journals in a temporary directory that
-/// is deleted on disposal. Messages are serialized as described in <see cref="LocalMessages"/>.
+/// is deleted on disposal. Messages are serialized as described in <see cref="LocalMessageSerializer"/>.
 /// <code>
 /// await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(), services => services.AddSingleton(…));
 /// var view = await engine.Get&lt;ActorKeys.Sessions&gt;().Ask&lt;SessionView&gt;(new SessionCommands.Get(id), EngineFixture.Timeout);
@@ -77,13 +77,13 @@ internal sealed class EngineFixture : IAsyncDisposable
     public Task StartAgainAsync() => StartHostAsync();
 
     /// <summary>Starts or stops simulating a full disk, which makes every write to the journal in the given file fail.</summary>
-    public void SetFull(string file, bool isFull) =>
-        OnFile(file, isFull ? "CREATE TRIGGER full BEFORE INSERT ON journal BEGIN SELECT RAISE(ABORT, 'disk full'); END" : "DROP TRIGGER full", command =>
+    public void SetDiskFull(string file, bool isFull) =>
+        RunSql(file, isFull ? "CREATE TRIGGER full BEFORE INSERT ON journal BEGIN SELECT RAISE(ABORT, 'disk full'); END" : "DROP TRIGGER full", command =>
             command.ExecuteNonQuery()
         );
 
     /// <summary>Runs SQL on a file in the data directory.</summary>
-    public T OnFile<T>(string file, string sql, Func<SqliteCommand, T> run)
+    public T RunSql<T>(string file, string sql, Func<SqliteCommand, T> run)
     {
         using var connection = new SqliteConnection($"Data Source={Path.Combine(Options.DataDirectory, file)}");
         connection.Open();
@@ -111,7 +111,7 @@ internal sealed class EngineFixture : IAsyncDisposable
             if (Options.Cluster is null)
             {
                 // A cluster does not need this, because its remote messages are serialized anyway.
-                akka.AddHocon(LocalMessages.Settings, HoconAddMode.Prepend);
+                akka.AddHocon(LocalMessageSerializer.Settings, HoconAddMode.Prepend);
             }
 
             _configure(akka);

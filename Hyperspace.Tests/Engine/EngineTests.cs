@@ -55,7 +55,7 @@ public class EngineTests(ITestOutputHelper output)
         var counters = engine.Get<Counters>();
         for (var i = 1L; i <= 20; i++)
         {
-            counters.Tell(new GiveUp("a"), ActorRefs.NoSender);
+            counters.Tell(new RequestPassivation("a"), ActorRefs.NoSender);
             Assert.Equal(i, await counters.Ask<long>(new Add("a"), EngineFixture.Timeout));
         }
     }
@@ -215,7 +215,7 @@ public class EngineTests(ITestOutputHelper output)
 
     private sealed record Add(string Id) : ICounterMessage;
 
-    private sealed record GiveUp(string Id) : ICounterMessage;
+    private sealed record RequestPassivation(string Id) : ICounterMessage;
 
     private sealed record Added(long By);
 
@@ -234,7 +234,7 @@ public class EngineTests(ITestOutputHelper output)
                     _value += e.By;
                     Sender.Tell(_value);
                 }));
-            Command<GiveUp>(_ => Context.Parent.Tell(new Passivate(StopEntity.Instance)));
+            Command<RequestPassivation>(_ => Context.Parent.Tell(new Passivate(StopEntity.Instance)));
             Command<StopEntity>(_ => Context.Stop(Self));
         }
 

@@ -6,11 +6,11 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Tests.Engine;
 
-public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
+public class JournaledActorTests() : LongTimeoutTestKit(UnreliableJournal.Settings)
 {
     private const int EventsPerSnapshot = 3;
 
-    private static readonly Refusal OwnWords = new(ErrorCodes.JournalFailed, "The note was not taken.");
+    private static readonly Refusal CustomRefusal = new(ErrorCodes.JournalFailed, "The note was not taken.");
 
     [Theory]
     [InlineData(Journals.Default)]
@@ -61,7 +61,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     {
         var notes = Start("notes", Journals.Default);
         notes.Tell(new Note("rejected"), TestActor);
-        Assert.Same(OwnWords, ExpectMsg<Refusal>());
+        Assert.Same(CustomRefusal, ExpectMsg<Refusal>());
         Write(notes, "1");
         Assert.Equal("1", TextOf(notes));
     }
@@ -72,7 +72,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
         var notes = Watch(Start("notes", Journals.Default));
         Write(notes, "1");
         notes.Tell(new Note("failed"), TestActor);
-        Assert.Same(OwnWords, ExpectMsg<Refusal>());
+        Assert.Same(CustomRefusal, ExpectMsg<Refusal>());
         ExpectTerminated(notes);
         Assert.Equal("1", await ReadAsync("notes", Journals.Default, SnapshotSelectionCriteria.Latest));
     }
@@ -82,16 +82,16 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     {
         var (replyTo, notes) = (CreateTestProbe(), Start("notes", Journals.Default));
         notes.Tell(new NotesFor(replyTo, ["rejected"]), TestActor);
-        Assert.Same(OwnWords, replyTo.ExpectMsg<Refusal>());
+        Assert.Same(CustomRefusal, replyTo.ExpectMsg<Refusal>());
         notes.Tell(new NotesFor(ActorRefs.Nobody, ["rejected"]), TestActor);
         notes.Tell(new NotesFor(replyTo, ["1"]), TestActor);
         Assert.Equal("taken: 1", replyTo.ExpectMsg<string>());
 
         // The refusal for the next write goes to the sender again.
         notes.Tell(new Note("rejected"), TestActor);
-        Assert.Same(OwnWords, ExpectMsg<Refusal>());
+        Assert.Same(CustomRefusal, ExpectMsg<Refusal>());
         notes.Tell(new NotesFor(replyTo, ["failed"]), TestActor);
-        Assert.Same(OwnWords, replyTo.ExpectMsg<Refusal>());
+        Assert.Same(CustomRefusal, replyTo.ExpectMsg<Refusal>());
         ExpectNoMsg(TimeSpan.Zero);
     }
 
@@ -100,11 +100,11 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     {
         var (replyTo, notes) = (CreateTestProbe(), Start("notes", Journals.Default));
         notes.Tell(new NotesFor(replyTo, ["1", "rejected", "2"]), TestActor);
-        Assert.Same(OwnWords, replyTo.ExpectMsg<Refusal>());
+        Assert.Same(CustomRefusal, replyTo.ExpectMsg<Refusal>());
         notes.Tell(new NotesFor(replyTo, ["3", "4"]), TestActor);
         Assert.Equal("taken: 34", replyTo.ExpectMsg<string>());
         notes.Tell(new Note("rejected"), TestActor);
-        Assert.Same(OwnWords, ExpectMsg<Refusal>());
+        Assert.Same(CustomRefusal, ExpectMsg<Refusal>());
         replyTo.ExpectNoMsg(TimeSpan.Zero);
         Assert.Equal("34", TextOf(notes));
     }
@@ -196,7 +196,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
 
         protected override bool RetainsEvents { get; }
 
-        protected override object WriteFailedReply => OwnWords;
+        protected override object WriteFailedReply => CustomRefusal;
 
         private void Apply(string text)
         {

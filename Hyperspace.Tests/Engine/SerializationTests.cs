@@ -16,7 +16,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Engine;
 
-public sealed class SerializationTests(SerializationTests.Shared shared) : IClassFixture<SerializationTests.Shared>
+public sealed class SerializationTests(SerializationTests.SerializerFixture shared) : IClassFixture<SerializationTests.SerializerFixture>
 {
     private readonly KnownTypesHyperionSerializer _serializer = shared.Serializer;
 
@@ -172,11 +172,11 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
         var constructor = inner.GetConstructors().OrderByDescending(c => c.GetParameters().Length).FirstOrDefault();
         return constructor is null
             ? RuntimeHelpers.GetUninitializedObject(inner)
-            : constructor.Invoke([.. constructor.GetParameters().Select(p => IsLeftOut(p, seed) ? null : Sample(p.ParameterType, seed))]);
+            : constructor.Invoke([.. constructor.GetParameters().Select(p => IsOmitted(p, seed) ? null : Sample(p.ParameterType, seed))]);
     }
 
     // The third sample uses null for every nullable parameter.
-    private static bool IsLeftOut(ParameterInfo parameter, int seed) =>
+    private static bool IsOmitted(ParameterInfo parameter, int seed) =>
         seed == 3 && new NullabilityInfoContext().Create(parameter).WriteState == NullabilityState.Nullable;
 
     // Each sample uses a different list type, including the compiler-generated type of a collection expression.
@@ -207,11 +207,11 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
     }
 
     /// <summary>A serializer shared by all tests, because each new serializer recompiles its code for every type.</summary>
-    public sealed class Shared : IDisposable
+    public sealed class SerializerFixture : IDisposable
     {
         private readonly ActorSystem _system = ActorSystem.Create("serialization");
 
-        public Shared() => Serializer = new KnownTypesHyperionSerializer((ExtendedActorSystem)_system);
+        public SerializerFixture() => Serializer = new KnownTypesHyperionSerializer((ExtendedActorSystem)_system);
 
         internal KnownTypesHyperionSerializer Serializer { get; }
 

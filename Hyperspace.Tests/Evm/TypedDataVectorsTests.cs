@@ -46,7 +46,7 @@ public sealed class TypedDataVectorsTests : IDisposable
         await File.WriteAllTextAsync(path, file.GetRawText());
         foreach (var library in Secp256k1.Available)
         {
-            var told = await Cli.RunAsync(
+            var reported = await Cli.RunAsync(
                 new Dictionary<string, string> { [Secp256k1.EnvironmentVariable] = library.Name },
                 "wallet",
                 "verify-typed",
@@ -54,8 +54,8 @@ public sealed class TypedDataVectorsTests : IDisposable
                 path,
                 "--json"
             );
-            Assert.Equal("""{"passed":1025,"failed":0,"failures":[]}""" + "\n", told.Output);
-            Assert.Equal(0, told.ExitCode);
+            Assert.Equal("""{"passed":1025,"failed":0,"failures":[]}""" + "\n", reported.Output);
+            Assert.Equal(0, reported.ExitCode);
         }
     }
 
@@ -161,7 +161,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     [InlineData("T[]", "null")]
     [InlineData("", "\"1\"")]
     public void Value_that_does_not_match_its_type_is_rejected(string type, string value) =>
-        MustBeRefused($$$"""{"domain":{"name":"d"},"types":{"T":[{"name":"x","type":"{{{type}}}"}]},"primaryType":"T","message":{"x":{{{value}}}}}""");
+        AssertRejected($$$"""{"domain":{"name":"d"},"types":{"T":[{"name":"x","type":"{{{type}}}"}]},"primaryType":"T","message":{"x":{{{value}}}}}""");
 
     [Theory]
     [InlineData("""{"domain":{"name":"d"},"types":{"T":[{"name":"x","type":"bool"}]},"primaryType":"T","message":{}}""")]
@@ -187,7 +187,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     [InlineData("""{"domain":{"name":"d"},"types":{"T":[{"name":"x","type":"bool"}]},"primaryType":"T","message":[true]}""")]
     [InlineData("""{"domain":{"name":"d"},"types":{"T":[{"name":"x"}]},"primaryType":"T","message":{"x":true}}""")]
     [InlineData("""{"types":{"T":[]},"primaryType":"T","message":{}}""")]
-    public void Incomplete_or_ambiguous_typed_data_is_rejected(string data) => MustBeRefused(data);
+    public void Incomplete_or_ambiguous_typed_data_is_rejected(string data) => AssertRejected(data);
 
     /// <summary>Valid boundary cases next to the rejected values.</summary>
     [Theory]
@@ -249,9 +249,9 @@ public sealed class TypedDataVectorsTests : IDisposable
         );
         var json = await Cli.RunAsync(null, "wallet", "verify-typed", "--file", path, "--json");
         Assert.Equal(1, json.ExitCode);
-        var told = JsonNode.Parse(Assert.Single(json.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)))!;
-        Assert.Equal((1, 2), (told["passed"]!.GetValue<int>(), told["failed"]!.GetValue<int>()));
-        Assert.Equal(["empty", "sound"], told["failures"]!.AsArray().Select(f => f!["id"]!.GetValue<string>()));
+        var reported = JsonNode.Parse(Assert.Single(json.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)))!;
+        Assert.Equal((1, 2), (reported["passed"]!.GetValue<int>(), reported["failed"]!.GetValue<int>()));
+        Assert.Equal(["empty", "sound"], reported["failures"]!.AsArray().Select(f => f!["id"]!.GetValue<string>()));
 
         var text = await Cli.RunAsync(null, "wallet", "verify-typed", "--file", path);
         Assert.StartsWith("1 passed, 2 failed", text.Output, StringComparison.Ordinal);
@@ -289,7 +289,7 @@ public sealed class TypedDataVectorsTests : IDisposable
         return Hex.Encode(TypedDataJson.Digest(document.RootElement));
     }
 
-    private static void MustBeRefused(string data)
+    private static void AssertRejected(string data)
     {
         using var file = JsonDocument.Parse($$"""{"vectors":[],"mustReject":[{{data}}]}""");
         Assert.Empty(TypedDataVectors.Check(file.RootElement).Failures);

@@ -25,10 +25,10 @@ public class GuardPolicyTests
     {
         var session = Begun(100, new GuardPolicy { MaxOperationsPerSecond = 3 });
         for (var i = 0; i < 3; i++)
-            Assert.Null(session.Do(Reserve($"r{i}", 1), TimeSpan.FromMilliseconds(100)).Refusal);
-        Assert.Equal(ErrorCodes.RateLimited, session.Do(Reserve("r3", 1)).Refusal?.Code);
+            Assert.Null(session.Execute(Reserve($"r{i}", 1), TimeSpan.FromMilliseconds(100)).Refusal);
+        Assert.Equal(ErrorCodes.RateLimited, session.Execute(Reserve("r3", 1)).Refusal?.Code);
         Assert.Equal(ErrorCodes.RateLimited, session.Check("a", 0).Code);
-        Assert.Null(session.Do(Reserve("r3", 1), TimeSpan.FromSeconds(1)).Refusal);
+        Assert.Null(session.Execute(Reserve("r3", 1), TimeSpan.FromSeconds(1)).Refusal);
     }
 
     [Fact]
@@ -45,12 +45,12 @@ public class GuardPolicyTests
         var session = Begun(100, new GuardPolicy { MaxRepeatedFailures = 3 });
         for (var i = 0; i < 3; i++)
             Call(session, $"r{i}", "search", "h1", Work(ok: false, error: "TOOL_FAILED no such index"));
-        Assert.Equal(ErrorCodes.LoopDetected, session.Do(Reserve("r3", 0, "search", "h1")).Refusal?.Code);
-        Assert.Null(session.Do(Reserve("other input", 0, "search", "h2")).Refusal);
-        Assert.Null(session.Do(Reserve("other operation", 0, "fetch", "h1")).Refusal);
-        Assert.Null(session.Do(Reserve("not looked at", 0, "search")).Refusal);
-        session.Do(new SessionCommands.Commit(Id, "other input", Micro(0), Work()));
-        Assert.Null(session.Do(Reserve("again", 0, "search", "h1")).Refusal);
+        Assert.Equal(ErrorCodes.LoopDetected, session.Execute(Reserve("r3", 0, "search", "h1")).Refusal?.Code);
+        Assert.Null(session.Execute(Reserve("other input", 0, "search", "h2")).Refusal);
+        Assert.Null(session.Execute(Reserve("other operation", 0, "fetch", "h1")).Refusal);
+        Assert.Null(session.Execute(Reserve("not looked at", 0, "search")).Refusal);
+        session.Execute(new SessionCommands.Commit(Id, "other input", Micro(0), Work()));
+        Assert.Null(session.Execute(Reserve("again", 0, "search", "h1")).Refusal);
     }
 
     [Theory]
@@ -66,7 +66,7 @@ public class GuardPolicyTests
 
     private static void Call(Session session, string reservation, string operation, string inputHash, TraceStep step)
     {
-        Assert.Null(session.Do(Reserve(reservation, 0, operation, inputHash), TimeSpan.FromSeconds(1)).Refusal);
-        Assert.Null(session.Do(new SessionCommands.Release(Id, reservation, step)).Refusal);
+        Assert.Null(session.Execute(Reserve(reservation, 0, operation, inputHash), TimeSpan.FromSeconds(1)).Refusal);
+        Assert.Null(session.Execute(new SessionCommands.Release(Id, reservation, step)).Refusal);
     }
 }

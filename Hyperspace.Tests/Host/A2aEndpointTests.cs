@@ -94,10 +94,10 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("http://169.254.169.254/latest", false)]
     [InlineData("file:///etc/hostname", false)]
     [InlineData("", false)]
-    public void Webhook_url_must_be_public_or_loopback(string url, bool isTaken)
+    public void Webhook_url_must_be_public_or_loopback(string url, bool isAccepted)
     {
         var read = Record.Exception(() => Webhook.Parse("t", JsonSerializer.SerializeToElement(new { url })));
-        Assert.Equal(isTaken, read is null);
+        Assert.Equal(isAccepted, read is null);
     }
 
     [Fact]

@@ -30,7 +30,7 @@ public sealed class DataDirectoryTests : IDisposable
                 "ratings.db",
                 "settlements.db",
             ];
-            await Eventually.SeenAsync(
+            await Eventually.PollAsync(
                 () => Task.FromResult(string.Join(' ', directory.EnumerateFiles("*.db").Select(file => file.Name).Order(StringComparer.Ordinal))),
                 names => names == string.Join(' ', databases)
             );

@@ -15,16 +15,16 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Host;
 
 /// <summary>Verifies that <c>/healthz</c> and <c>/readyz</c> report the peer's actual state.</summary>
-public sealed class HealthTests : PatientTestKit, IAsyncLifetime
+public sealed class HealthTests : LongTimeoutTestKit, IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-peer-");
-    private readonly HttpClient _stranger = new();
+    private readonly HttpClient _anonymous = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public Task DisposeAsync()
     {
-        _stranger.Dispose();
+        _anonymous.Dispose();
         _directory.Delete(recursive: true);
         return Task.CompletedTask;
     }
@@ -34,21 +34,21 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
     {
         using var journal = new SqliteConnection($"Data Source={Path.Combine(_directory.FullName, "journal.db")};Pooling=False");
         journal.Open();
-        _stranger.BaseAddress = new Uri($"http://127.0.0.1:{FreePort()}");
+        _anonymous.BaseAddress = new Uri($"http://127.0.0.1:{FreePort()}");
 
         // Startup blocks while this transaction locks the journal file.
         Task<PeerProcess> starting;
         using (journal.BeginTransaction())
         {
-            starting = Task.Run(() => PeerProcess.StartAsync(new PeerOptions { DataDirectory = _directory.FullName }, _stranger.BaseAddress.Port, default));
+            starting = Task.Run(() => PeerProcess.StartAsync(new PeerOptions { DataDirectory = _directory.FullName }, _anonymous.BaseAddress.Port, default));
             Assert.Equal(
                 (HttpStatusCode.ServiceUnavailable, "starting"),
-                await Eventually.SeenAsync(() => StatusAsync("readyz"), answer => answer.Code != default || starting.IsCompleted)
+                await Eventually.PollAsync(() => StatusAsync("readyz"), answer => answer.Code != default || starting.IsCompleted)
             );
             Assert.Equal((HttpStatusCode.ServiceUnavailable, "starting"), await StatusAsync("healthz"));
-            _stranger.DefaultRequestHeaders.Authorization = new("Bearer", await File.ReadAllTextAsync(Path.Combine(_directory.FullName, "api-token")));
-            Assert.Equal(HttpStatusCode.ServiceUnavailable, (await _stranger.PostAsync("rpc", new StringContent("{}"))).StatusCode);
-            _stranger.DefaultRequestHeaders.Authorization = null;
+            _anonymous.DefaultRequestHeaders.Authorization = new("Bearer", await File.ReadAllTextAsync(Path.Combine(_directory.FullName, "api-token")));
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, (await _anonymous.PostAsync("rpc", new StringContent("{}"))).StatusCode);
+            _anonymous.DefaultRequestHeaders.Authorization = null;
         }
 
         await using var peer = await starting;
@@ -57,12 +57,12 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
 
         using (journal.BeginTransaction())
         {
-            await Eventually.SeenAsync(() => StatusAsync("healthz"), answer => answer == (HttpStatusCode.ServiceUnavailable, "down"));
+            await Eventually.PollAsync(() => StatusAsync("healthz"), answer => answer == (HttpStatusCode.ServiceUnavailable, "down"));
             var parts = (await HealthAsync())["parts"]!.AsObject();
             Assert.Equal(["journal"], parts.Where(part => part.Value!["status"]!.GetValue<string>() != "ok").Select(part => part.Key));
         }
 
-        await Eventually.SeenAsync(() => StatusAsync("healthz"), answer => answer == (HttpStatusCode.OK, "ok"));
+        await Eventually.PollAsync(() => StatusAsync("healthz"), answer => answer == (HttpStatusCode.OK, "ok"));
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
         foreach (var (name, key) in HealthChecks.Components)
         {
             Func<object?> answer = () => Answer(name);
-            registry.TryRegister(key, Sys.ActorOf(Props.Create(() => new Part(answer))));
+            registry.TryRegister(key, Sys.ActorOf(Props.Create(() => new StubComponent(answer))));
         }
 
         object? Answer(string name)
@@ -131,7 +131,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
 
     private async Task<JsonObject> HealthAsync()
     {
-        using var answer = await _stranger.GetAsync("healthz");
+        using var answer = await _anonymous.GetAsync("healthz");
         return JsonNode.Parse(await answer.Content.ReadAsStringAsync())!.AsObject();
     }
 
@@ -139,7 +139,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
     {
         try
         {
-            using var answer = await _stranger.GetAsync(path);
+            using var answer = await _anonymous.GetAsync(path);
             return (answer.StatusCode, JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["status"]!.GetValue<string>());
         }
         catch (HttpRequestException)
@@ -155,9 +155,9 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
         return ((IPEndPoint)socket.LocalEndpoint).Port;
     }
 
-    private sealed class Part : ReceiveActor
+    private sealed class StubComponent : ReceiveActor
     {
-        public Part(Func<object?> answer) =>
+        public StubComponent(Func<object?> answer) =>
             ReceiveAny(_ =>
             {
                 if (answer() is { } said)

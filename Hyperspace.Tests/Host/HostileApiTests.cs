@@ -79,7 +79,7 @@ public sealed class HostileApiTests : IDisposable
         var text = await response.Content.ReadAsStringAsync();
         Assert.Contains(code, text, StringComparison.Ordinal);
         Assert.True(text.Length < 1000, text);
-        await _target.AssertWellAsync();
+        await _target.AssertHealthyAsync();
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class HostileApiTests : IDisposable
     public async Task Malformed_http_request_is_rejected(string request, string expected)
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        using var timeout = new CancellationTokenSource(HostileNeighbour.Timeout);
+        using var timeout = new CancellationTokenSource(HostileNeighbor.Timeout);
         await socket.ConnectAsync(IPAddress.Loopback, _target.Peer.ApiUrl.Port, timeout.Token);
         await socket.SendAsync(Encoding.ASCII.GetBytes(request), timeout.Token);
         var buffer = new byte[1024];
@@ -111,12 +111,12 @@ public sealed class HostileApiTests : IDisposable
         var slow = Call("tool.discover", """{"capabilities":["nobody-has-it"],"timeoutMs":1000}""");
         var clock = Stopwatch.StartNew();
         var batch = _http.PostAsync("rpc", new StringContent($"[{string.Join(',', Enumerable.Repeat(slow, 256))}]"));
-        await _target.AssertWellAsync();
+        await _target.AssertHealthyAsync();
         using var response = await batch.WaitAsync(TimeSpan.FromSeconds(20));
         var answers = JsonNode.Parse(await response.Content.ReadAsStringAsync())!.AsArray();
         Assert.Equal(256, answers.Count(a => a!["result"] is JsonArray { Count: 0 } || a["error"] is not null));
         Assert.True(clock.Elapsed < TimeSpan.FromSeconds(20));
-        await _target.AssertWellAsync();
+        await _target.AssertHealthyAsync();
     }
 
     [Fact]
@@ -146,7 +146,7 @@ public sealed class HostileApiTests : IDisposable
 
         await socket.SendAsync(new byte[1], WebSocketMessageType.Binary, endOfMessage: false, default);
         Assert.Equal(WebSocketCloseStatus.MessageTooBig, await CloseStatusAsync(socket));
-        await _target.AssertWellAsync();
+        await _target.AssertHealthyAsync();
     }
 
     [Fact]
@@ -155,7 +155,7 @@ public sealed class HostileApiTests : IDisposable
         using var socket = await ConnectAsync();
         await socket.SendAsync(new byte[] { 0xc3, 0x28 }, WebSocketMessageType.Text, endOfMessage: true, default);
         Assert.Equal(WebSocketCloseStatus.InvalidPayloadData, await CloseStatusAsync(socket));
-        await _target.AssertWellAsync();
+        await _target.AssertHealthyAsync();
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public sealed class HostileApiTests : IDisposable
         var call = Encoding.UTF8.GetBytes(Call("node.info", "{}"));
         await Task.WhenAll(sockets.Select(s => s.SendAsync(call, WebSocketMessageType.Text, endOfMessage: true, default)));
         Assert.All(await Task.WhenAll(sockets.Select(ReceiveAsync)), text => Assert.Contains("\"peerId\"", text, StringComparison.Ordinal));
-        await _target.AssertWellAsync();
+        await _target.AssertHealthyAsync();
         foreach (var socket in sockets)
         {
             socket.Abort();
@@ -177,7 +177,7 @@ public sealed class HostileApiTests : IDisposable
 
     private static async Task<string> ReceiveAsync(ClientWebSocket socket)
     {
-        using var timeout = new CancellationTokenSource(HostileNeighbour.Timeout);
+        using var timeout = new CancellationTokenSource(HostileNeighbor.Timeout);
         var buffer = new byte[64 * 1024];
         var part = await socket.ReceiveAsync(buffer, timeout.Token);
         Assert.True(part.EndOfMessage);
@@ -186,7 +186,7 @@ public sealed class HostileApiTests : IDisposable
 
     private static async Task<WebSocketCloseStatus?> CloseStatusAsync(ClientWebSocket socket)
     {
-        using var timeout = new CancellationTokenSource(HostileNeighbour.Timeout);
+        using var timeout = new CancellationTokenSource(HostileNeighbor.Timeout);
         Assert.Equal(WebSocketMessageType.Close, (await socket.ReceiveAsync(new byte[1024], timeout.Token)).MessageType);
         return socket.CloseStatus;
     }

@@ -23,7 +23,7 @@ public class HostileDhtTests(TargetPeer target)
     [Fact]
     public async Task Valid_record_under_the_senders_own_key_is_accepted()
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         var record = Record(neighbour.Keys);
         var reply = await AskAsync(neighbour, KademliaMessages.PutValue(CapabilityRecords.KeyOf(neighbour.Keys.PeerId), record, DateTimeOffset.UtcNow));
         Assert.Equal(record, reply!.Record.Value.ToByteArray());
@@ -41,7 +41,7 @@ public class HostileDhtTests(TargetPeer target)
     [InlineData("long key")]
     public async Task Invalid_record_resets_the_stream_and_is_not_stored(string what)
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         var own = CapabilityRecords.KeyOf(neighbour.Keys.PeerId);
         var record = Record(neighbour.Keys);
         var put = what switch
@@ -71,7 +71,7 @@ public class HostileDhtTests(TargetPeer target)
             Assert.False(held!.Record is { } found && found.Value == put.Record?.Value);
         }
 
-        await target.AssertWellAsync();
+        await target.AssertHealthyAsync();
     }
 
     [Theory]
@@ -86,7 +86,7 @@ public class HostileDhtTests(TargetPeer target)
     [InlineData("cut")]
     public async Task Malformed_request_resets_the_stream(string what)
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         byte[] bytes = what switch
         {
             "ADD_PROVIDER of 33 bytes" => new Message { Type = MessageType.AddProvider, Key = ByteString.CopyFrom(new byte[33]) }.ToLengthPrefixed(),
@@ -104,22 +104,22 @@ public class HostileDhtTests(TargetPeer target)
             _ => KademliaMessages.FindNode(new byte[34]).ToLengthPrefixed()[..^3],
         };
         await using var stream = await neighbour.OpenAsync(Protocol);
-        Assert.Null(await HostileNeighbour.ExchangeAsync(stream, bytes, closeWrite: what == "cut", _ => false));
-        await target.AssertWellAsync();
+        Assert.Null(await HostileNeighbor.ExchangeAsync(stream, bytes, closeWrite: what == "cut", _ => false));
+        await target.AssertHealthyAsync();
     }
 
     [Fact]
     public async Task Third_party_provider_announcement_is_ignored_and_an_arbitrary_key_finds_no_providers()
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         using var victim = KeyPair.Generate();
         byte[] key = [0x12, 0x20, .. RandomNumberGenerator.GetBytes(32)];
         var announcement = KademliaMessages.AddProvider(key, new(victim.PeerId, [Multiaddr.Parse("/ip4/127.0.0.1/tcp/9")]));
         byte[] both = [.. announcement.ToLengthPrefixed(), .. KademliaMessages.GetProviders(key).ToLengthPrefixed()];
         await using var stream = await neighbour.OpenAsync(Protocol);
-        Assert.Empty(First(await HostileNeighbour.ExchangeAsync(stream, both, false, all => First(all) is not null))!.ProviderPeers);
+        Assert.Empty(First(await HostileNeighbor.ExchangeAsync(stream, both, false, all => First(all) is not null))!.ProviderPeers);
         Assert.Empty((await AskAsync(neighbour, KademliaMessages.FindNode([0xff])))!.ProviderPeers);
-        await target.AssertWellAsync();
+        await target.AssertHealthyAsync();
     }
 
     private static HybridTime Now => new((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), 0);
@@ -131,10 +131,10 @@ public class HostileDhtTests(TargetPeer target)
 
     private static Message Put(byte[] key, byte[] value) => KademliaMessages.PutValue(key, value, DateTimeOffset.UtcNow);
 
-    private static async Task<Message?> AskAsync(HostileNeighbour neighbour, Message message)
+    private static async Task<Message?> AskAsync(HostileNeighbor neighbour, Message message)
     {
         await using var stream = await neighbour.OpenAsync(Protocol);
-        return First(await HostileNeighbour.ExchangeAsync(stream, message.ToLengthPrefixed(), false, all => First(all) is not null));
+        return First(await HostileNeighbor.ExchangeAsync(stream, message.ToLengthPrefixed(), false, all => First(all) is not null));
     }
 
     private static Message? First(byte[]? received) =>

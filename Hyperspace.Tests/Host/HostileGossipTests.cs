@@ -27,9 +27,9 @@ public class HostileGossipTests(TargetPeer target)
     [InlineData("somebody else's signature", false)]
     public async Task Invalid_frame_or_signature_is_counted_as_rejected_and_bad_framing_resets_the_stream(string what, bool isReset)
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         using var stranger = KeyPair.Generate();
-        var known = await target.KnownAsync();
+        var known = await target.SnapshotAsync();
         var rejected = await target.GossipCounterAsync("rejected");
         var message = neighbour.Sign(Runs, SignedRun(stranger, Now)).Encoded.ToArray();
         byte[] bytes = what switch
@@ -37,19 +37,19 @@ public class HostileGossipTests(TargetPeer target)
             "no varint" => [.. Enumerable.Repeat((byte)0xff, 64)],
             "a frame of 2^40 bytes" => [0x80, 0x80, 0x80, 0x80, 0x80, 0x20, 1],
             "a frame over 4 MiB" => [0x81, 0x80, 0x80, 2, .. new byte[1 << 16]],
-            "a cut frame" => HostileNeighbour.Frame(message)[..^7],
+            "a cut frame" => HostileNeighbor.Frame(message)[..^7],
             "no protobuf" => [16, .. Enumerable.Repeat((byte)0xff, 16)],
-            "a message that is no protobuf" => HostileNeighbour.Frame([.. Enumerable.Repeat((byte)0xff, 16)]),
-            "a message over 1 MiB" => HostileNeighbour.Frame(neighbour.Sign(Runs, new byte[(1 << 20) + 1]).Encoded.Span),
-            "a payload changed after signing" => HostileNeighbour.Frame(Changed(message)),
-            "no signature" => HostileNeighbour.Frame(message.AsSpan(0, message.Length - 66)),
-            _ => HostileNeighbour.Frame([.. message.AsSpan(0, message.Length - 64), .. stranger.Sign(message)]),
+            "a message that is no protobuf" => HostileNeighbor.Frame([.. Enumerable.Repeat((byte)0xff, 16)]),
+            "a message over 1 MiB" => HostileNeighbor.Frame(neighbour.Sign(Runs, new byte[(1 << 20) + 1]).Encoded.Span),
+            "a payload changed after signing" => HostileNeighbor.Frame(Changed(message)),
+            "no signature" => HostileNeighbor.Frame(message.AsSpan(0, message.Length - 66)),
+            _ => HostileNeighbor.Frame([.. message.AsSpan(0, message.Length - 64), .. stranger.Sign(message)]),
         };
-        await using (var stream = await neighbour.OpenAsync(HostileNeighbour.MeshSub))
+        await using (var stream = await neighbour.OpenAsync(HostileNeighbor.MeshSub))
         {
             if (isReset)
             {
-                Assert.Null(await HostileNeighbour.ExchangeAsync(stream, bytes, closeWrite: what == "a cut frame", _ => false));
+                Assert.Null(await HostileNeighbor.ExchangeAsync(stream, bytes, closeWrite: what == "a cut frame", _ => false));
             }
             else
             {
@@ -59,8 +59,8 @@ public class HostileGossipTests(TargetPeer target)
             await RejectedReachesAsync(rejected + 1);
         }
 
-        Assert.Equal(known, await target.KnownAsync());
-        await target.AssertWellAsync();
+        Assert.Equal(known, await target.SnapshotAsync());
+        await target.AssertHealthyAsync();
     }
 
     [Theory]
@@ -97,14 +97,14 @@ public class HostileGossipTests(TargetPeer target)
     [InlineData("sums of an own capability", Topics.MatrixModel)]
     public async Task Correctly_signed_message_with_an_invalid_envelope_is_rejected_and_not_stored(string what, string topic)
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
-        var known = await target.KnownAsync();
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
+        var known = await target.SnapshotAsync();
         var rejected = await target.GossipCounterAsync("rejected");
-        await using var stream = await neighbour.OpenAsync(HostileNeighbour.MeshSub);
-        await stream.WriteAsync(HostileNeighbour.Frame(neighbour.Sign(topic, Payload(what, topic, neighbour.Keys)).Encoded.Span));
+        await using var stream = await neighbour.OpenAsync(HostileNeighbor.MeshSub);
+        await stream.WriteAsync(HostileNeighbor.Frame(neighbour.Sign(topic, Payload(what, topic, neighbour.Keys)).Encoded.Span));
         await RejectedReachesAsync(rejected + 1);
-        Assert.Equal(known, await target.KnownAsync());
-        await target.AssertWellAsync();
+        Assert.Equal(known, await target.SnapshotAsync());
+        await target.AssertHealthyAsync();
     }
 
     [Fact]
@@ -112,39 +112,39 @@ public class HostileGossipTests(TargetPeer target)
     {
         using var author = KeyPair.Generate();
         var run = SignedRun(author, Now);
-        await using var first = await HostileNeighbour.ConnectAsync(target);
-        await using var stream = await first.OpenAsync(HostileNeighbour.MeshSub);
-        await stream.WriteAsync(HostileNeighbour.Frame(first.Sign(Runs, run).Encoded.Span));
-        await Eventually.TrueAsync(async () => (await target.KnownAsync()).Contains(author.PeerId.ToString(), StringComparison.Ordinal));
-        var known = await target.KnownAsync();
+        await using var first = await HostileNeighbor.ConnectAsync(target);
+        await using var stream = await first.OpenAsync(HostileNeighbor.MeshSub);
+        await stream.WriteAsync(HostileNeighbor.Frame(first.Sign(Runs, run).Encoded.Span));
+        await Eventually.TrueAsync(async () => (await target.SnapshotAsync()).Contains(author.PeerId.ToString(), StringComparison.Ordinal));
+        var known = await target.SnapshotAsync();
         var delivered = await target.GossipCounterAsync("delivered");
 
-        await using var second = await HostileNeighbour.ConnectAsync(target);
-        await using var again = await second.OpenAsync(HostileNeighbour.MeshSub);
+        await using var second = await HostileNeighbor.ConnectAsync(target);
+        await using var again = await second.OpenAsync(HostileNeighbor.MeshSub);
         for (var i = 0; i < 50; i++)
         {
-            await stream.WriteAsync(HostileNeighbour.Frame(first.Sign(Runs, run).Encoded.Span));
-            await again.WriteAsync(HostileNeighbour.Frame(second.Sign(Runs, run).Encoded.Span));
+            await stream.WriteAsync(HostileNeighbor.Frame(first.Sign(Runs, run).Encoded.Span));
+            await again.WriteAsync(HostileNeighbor.Frame(second.Sign(Runs, run).Encoded.Span));
         }
 
         await Eventually.TrueAsync(async () => await target.GossipCounterAsync("delivered") >= delivered + 100);
-        Assert.Equal(known, await target.KnownAsync());
-        await target.AssertWellAsync();
+        Assert.Equal(known, await target.SnapshotAsync());
+        await target.AssertHealthyAsync();
     }
 
     [Fact]
     public async Task Duplicate_message_and_message_forged_as_the_receiver_are_dropped()
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
-        await using var stream = await neighbour.OpenAsync(HostileNeighbour.MeshSub);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
+        await using var stream = await neighbour.OpenAsync(HostileNeighbor.MeshSub);
         var (known, duplicates, delivered) = (
-            await target.KnownAsync(),
+            await target.SnapshotAsync(),
             await target.GossipCounterAsync("duplicates"),
             await target.GossipCounterAsync("delivered")
         );
         var forged = neighbour.Sign(Runs, SignedRun(neighbour.Keys, Now)).Encoded.ToArray();
         target.PeerId.Bytes.Span.CopyTo(forged.AsSpan(2));
-        await stream.WriteAsync(HostileNeighbour.Frame(forged));
+        await stream.WriteAsync(HostileNeighbor.Frame(forged));
         var query = SignedEnvelope.Seal(
             neighbour.Keys,
             EnvelopeTypes.CapabilityQuery,
@@ -152,7 +152,7 @@ public class HostileGossipTests(TargetPeer target)
             Now,
             TimeSpan.FromMinutes(1)
         );
-        var message = HostileNeighbour.Frame(neighbour.Sign(Topics.Capabilities, query.Bytes.Span).Encoded.Span);
+        var message = HostileNeighbor.Frame(neighbour.Sign(Topics.Capabilities, query.Bytes.Span).Encoded.Span);
         for (var i = 0; i < 10; i++)
         {
             await stream.WriteAsync(message);
@@ -162,7 +162,7 @@ public class HostileGossipTests(TargetPeer target)
             await target.GossipCounterAsync("duplicates") >= duplicates + 9 && await target.GossipCounterAsync("delivered") > delivered
         );
         Assert.Equal(delivered + 1, await target.GossipCounterAsync("delivered"));
-        Assert.Equal(known, await target.KnownAsync());
+        Assert.Equal(known, await target.SnapshotAsync());
     }
 
     [Fact]
@@ -171,8 +171,8 @@ public class HostileGossipTests(TargetPeer target)
         var topics = (await target.InfoAsync())["topics"]!.ToJsonString();
         for (var round = 0; round < 4; round++)
         {
-            await using var neighbour = await HostileNeighbour.ConnectAsync(target);
-            await using var stream = await neighbour.OpenAsync(HostileNeighbour.MeshSub);
+            await using var neighbour = await HostileNeighbor.ConnectAsync(target);
+            await using var stream = await neighbour.OpenAsync(HostileNeighbor.MeshSub);
             var bytesIn = await target.GossipCounterAsync("bytesIn");
             var sent = 0L;
 
@@ -190,14 +190,14 @@ public class HostileGossipTests(TargetPeer target)
         }
 
         Assert.Equal(topics, (await target.InfoAsync())["topics"]!.ToJsonString());
-        await target.AssertWellAsync();
+        await target.AssertHealthyAsync();
     }
 
     [ThoroughFact]
     public async Task Only_a_fraction_of_100000_announced_message_ids_is_requested()
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
-        await using var stream = await neighbour.OpenAsync(HostileNeighbour.MeshSub);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
+        await using var stream = await neighbour.OpenAsync(HostileNeighbor.MeshSub);
         var bytesIn = await target.GossipCounterAsync("bytesIn");
         var sent = 0L;
         for (var i = 0; i < 20; i++)
@@ -219,7 +219,7 @@ public class HostileGossipTests(TargetPeer target)
         }
 
         await Eventually.TrueAsync(async () => await target.GossipCounterAsync("bytesIn") >= bytesIn + sent);
-        await target.AssertWellAsync();
+        await target.AssertHealthyAsync();
 
         // The peer requests at most 5,000 ids of 46 bytes per heartbeat. The test announced 4.6 MB of ids.
         Assert.InRange(neighbour.GossipBytes, 0, sent / 3);

@@ -33,26 +33,26 @@ public class HostilePeerTests(TargetPeer target)
             "noise garbage" => [.. noise, 0, 200, .. random.AsSpan(0, 200)],
             _ => [.. noise, 0, 200, 1, 2, 3],
         };
-        using var socket = await HostileNeighbour.ConnectTcpAsync(target);
+        using var socket = await HostileNeighbor.ConnectTcpAsync(target);
         await socket.SendAsync(bytes);
         socket.Shutdown(SocketShutdown.Send);
         Assert.True(await EndsAsync(socket));
-        await target.AssertWellAsync();
+        await target.AssertHealthyAsync();
     }
 
     [ThoroughFact]
     public async Task Idle_and_slow_handshakes_are_closed_and_new_peers_can_connect_afterward()
     {
-        await using var early = await HostileNeighbour.ConnectAsync(target);
+        await using var early = await HostileNeighbor.ConnectAsync(target);
         var slow = new List<Socket>();
         for (var i = 0; i < 100; i++)
         {
-            slow.Add(await HostileNeighbour.ConnectTcpAsync(target));
+            slow.Add(await HostileNeighbor.ConnectTcpAsync(target));
         }
 
         var trickling = slow.Take(20).Select(TrickleAsync).ToList();
-        await target.AssertWellAsync();
-        await using (await early.OpenAsync(HostileNeighbour.MeshSub))
+        await target.AssertHealthyAsync();
+        await using (await early.OpenAsync(HostileNeighbor.MeshSub))
         {
             // Existing connections are still served.
         }
@@ -61,22 +61,22 @@ public class HostilePeerTests(TargetPeer target)
         Assert.All(await Task.WhenAll(slow.Select(EndsAsync)), Assert.True);
         await Task.WhenAll(trickling);
         slow.ForEach(s => s.Dispose());
-        await using var late = await HostileNeighbour.ConnectAsync(target);
-        await target.AssertWellAsync();
+        await using var late = await HostileNeighbor.ConnectAsync(target);
+        await target.AssertHealthyAsync();
     }
 
     [Fact]
     public async Task Peer_stays_healthy_under_300_concurrent_connections()
     {
-        var sockets = await Task.WhenAll(Enumerable.Range(0, 300).Select(_ => HostileNeighbour.ConnectTcpAsync(target)));
-        await target.AssertWellAsync();
+        var sockets = await Task.WhenAll(Enumerable.Range(0, 300).Select(_ => HostileNeighbor.ConnectTcpAsync(target)));
+        await target.AssertHealthyAsync();
         foreach (var socket in sockets)
         {
             socket.Dispose();
         }
 
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
-        await target.AssertWellAsync();
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
+        await target.AssertHealthyAsync();
     }
 
     [Theory]
@@ -87,18 +87,18 @@ public class HostilePeerTests(TargetPeer target)
     public async Task Invalid_muxer_frame_closes_the_connection(string what, byte[] frame)
     {
         using var keys = KeyPair.Generate();
-        var connection = await HostileNeighbour.UpgradeAsync(target, keys);
-        using var timeout = new CancellationTokenSource(HostileNeighbour.Timeout);
+        var connection = await HostileNeighbor.UpgradeAsync(target, keys);
+        using var timeout = new CancellationTokenSource(HostileNeighbor.Timeout);
         await connection.Channel.WriteAsync(frame, timeout.Token);
         Assert.True(await EndsAsync(connection, timeout.Token), what);
-        await target.AssertWellAsync();
+        await target.AssertHealthyAsync();
     }
 
     [Fact]
     public async Task Connection_that_writes_but_never_reads_is_closed()
     {
         using var keys = KeyPair.Generate();
-        var connection = await HostileNeighbour.UpgradeAsync(target, keys);
+        var connection = await HostileNeighbor.UpgradeAsync(target, keys);
         var calls = new byte[1000 * 256];
         var request = RpcFrames.EncodeRequest("capabilities.get", default, TimeSpan.FromSeconds(60), null);
         byte[] opening = [.. Multistream, 22, .. "/hyperspace/rpc/1.0.0\n"u8, .. request];
@@ -117,7 +117,7 @@ public class HostilePeerTests(TargetPeer target)
         }
 
         // The peer closes the connection once 1.25 MiB of responses are queued beyond the socket buffers. Hanging until the timeout fails the test.
-        using var timeout = new CancellationTokenSource(HostileNeighbour.Timeout);
+        using var timeout = new CancellationTokenSource(HostileNeighbor.Timeout);
         var sent = 0L;
         await Assert.ThrowsAsync<IOException>(async () =>
         {
@@ -129,15 +129,15 @@ public class HostilePeerTests(TargetPeer target)
         });
 
         Assert.InRange(sent, 0, 40_000_000);
-        await using var other = await HostileNeighbour.ConnectAsync(target);
+        await using var other = await HostileNeighbor.ConnectAsync(target);
         Assert.Equal("Payload", await HostileRpcTests.CallAsync(other, request));
-        await target.AssertWellAsync();
+        await target.AssertHealthyAsync();
         await connection.Transport.DisposeAsync();
     }
 
     private static async Task<bool> EndsAsync(Socket socket)
     {
-        using var timeout = new CancellationTokenSource(HostileNeighbour.Timeout);
+        using var timeout = new CancellationTokenSource(HostileNeighbor.Timeout);
         var buffer = new byte[4096];
         try
         {

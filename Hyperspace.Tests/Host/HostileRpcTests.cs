@@ -29,7 +29,7 @@ public class HostileRpcTests(TargetPeer target)
     [InlineData("nothing", Reset)]
     public async Task Malformed_request_returns_an_error_status_or_resets_the_stream(string what, string expected)
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         var good = Request(RpcMethods.TrajectoriesSync, new SetSyncRequest { Set = TargetPeer.TaskType, Prefixes = { ByteString.Empty } });
         byte[] bytes = what switch
         {
@@ -46,7 +46,7 @@ public class HostileRpcTests(TargetPeer target)
             _ => [],
         };
         Assert.Equal(expected, await CallAsync(neighbour, bytes, closeWrite: what is "truncated" or "nothing"));
-        await target.AssertWellAsync();
+        await target.AssertHealthyAsync();
     }
 
     [Theory]
@@ -74,15 +74,15 @@ public class HostileRpcTests(TargetPeer target)
     [InlineData(RpcMethods.ToolStreamPay, "", "InvalidArgument")]
     public async Task Each_method_rejects_a_payload_that_it_cannot_parse(string method, string payload, string expected)
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         Assert.Equal(expected, await CallAsync(neighbour, RpcFrames.EncodeRequest(method, Convert.FromHexString(payload), Deadline, null)));
-        await target.AssertWellAsync();
+        await target.AssertHealthyAsync();
     }
 
     [Fact]
     public async Task Opening_a_channel_on_behalf_of_another_peer_is_rejected()
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         var address = ByteString.CopyFrom(new byte[20]);
         var open = new OpenChannel
         {
@@ -106,7 +106,7 @@ public class HostileRpcTests(TargetPeer target)
             },
         };
         await using var stream = await neighbour.OpenAsync(RpcService.ProtocolId);
-        var answer = await AnswerAsync(stream, Request(RpcMethods.ChannelOpen, open), false);
+        var answer = await GetResponseAsync(stream, Request(RpcMethods.ChannelOpen, open), false);
         Assert.Equal(ErrorCodes.ChannelRefused, OpenChannelReply.Parser.ParseFrom(answer!.Payload).RefusedCode);
         Assert.Empty((await target.Peer.Api.CallAsync("micropayments.channel.list"))!.AsArray());
     }
@@ -114,8 +114,8 @@ public class HostileRpcTests(TargetPeer target)
     [Fact]
     public async Task Concurrent_calls_over_the_limit_of_256_are_rejected_while_other_peers_are_served()
     {
-        await using var neighbour = await HostileNeighbour.ConnectAsync(target);
-        await using var other = await HostileNeighbour.ConnectAsync(target);
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
+        await using var other = await HostileNeighbor.ConnectAsync(target);
         using var enough = new CancellationTokenSource();
         var (exhausted, reset) = (0, 0);
         var calls = Enumerable
@@ -151,24 +151,24 @@ public class HostileRpcTests(TargetPeer target)
         Assert.Equal(2000 - 256, exhausted + reset);
         Assert.True(exhausted > 0, "No call was rejected with ResourceExhausted.");
         Assert.Equal("Payload", await CallAsync(other, RpcFrames.EncodeRequest(RpcMethods.CapabilitiesGet, default, Deadline, null)));
-        await target.AssertWellAsync();
+        await target.AssertHealthyAsync();
         await enough.CancelAsync();
         await Task.WhenAll(calls);
         await Eventually.TrueAsync(async () => await CallAsync(neighbour, RpcFrames.EncodeRequest(RpcMethods.CapabilitiesGet, default, Deadline, null)) == "Payload");
     }
 
     /// <summary>Sends raw bytes and describes the first response as "Payload", an error status or "reset".</summary>
-    internal static async Task<string> CallAsync(HostileNeighbour neighbour, byte[] bytes, bool closeWrite = false)
+    internal static async Task<string> CallAsync(HostileNeighbor neighbour, byte[] bytes, bool closeWrite = false)
     {
         await using var stream = await neighbour.OpenAsync(RpcService.ProtocolId);
-        return await AnswerAsync(stream, bytes, closeWrite) is not { } answer ? Reset
+        return await GetResponseAsync(stream, bytes, closeWrite) is not { } answer ? Reset
             : answer.Error is { } error ? ((RpcStatus)error.Status).ToString()
             : answer.FrameCase.ToString();
     }
 
-    private static async Task<Response?> AnswerAsync(IPeerStream stream, byte[] bytes, bool closeWrite)
+    private static async Task<Response?> GetResponseAsync(IPeerStream stream, byte[] bytes, bool closeWrite)
     {
-        var received = await HostileNeighbour.ExchangeAsync(stream, bytes, closeWrite, all => First(all) is not null);
+        var received = await HostileNeighbor.ExchangeAsync(stream, bytes, closeWrite, all => First(all) is not null);
         return received is null ? null : First(received);
     }
 

@@ -7,8 +7,8 @@ namespace Hyperspace.Tests.Host;
 /// <summary>Tests the learning, matrix and reputation methods over HTTP, as an agent calls them.</summary>
 public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
-    private const string Nobody = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
-    private const string NoRun = "0000000000000000000000000000000000000000000000000000000000000000";
+    private const string UnknownPeerId = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
+    private const string UnknownRunId = "0000000000000000000000000000000000000000000000000000000000000000";
 
     [Theory]
     [InlineData("reputation.get", """{}""", "INVALID_PARAMS", "peerId")]
@@ -61,23 +61,23 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("matrix.register", """{"type":"skill","name":"x","description":"d","tags":["Not Lower"]}""", "INVALID_PARAMS", "Invalid capability 'not lower'")]
     [InlineData("matrix.unregister", """{"type":"skill","name":"never-described"}""", "NOT_FOUND", "never-described")]
     [InlineData("matrix.unregister", """{"name":"x"}""", "INVALID_PARAMS", "type")]
-    public async Task Invalid_input_is_rejected_with_an_actionable_message(string method, string parameters, string code, string says)
+    public async Task Invalid_input_is_rejected_with_an_actionable_message(string method, string parameters, string code, string expectedText)
     {
         var error = (
             await peer.CallAsync(
                 method,
-                JsonNode.Parse(parameters.Replace("PEER", Nobody, StringComparison.Ordinal).Replace("RUN", NoRun, StringComparison.Ordinal))!.AsObject()
+                JsonNode.Parse(parameters.Replace("PEER", UnknownPeerId, StringComparison.Ordinal).Replace("RUN", UnknownRunId, StringComparison.Ordinal))!.AsObject()
             )
         )["error"];
         Assert.Equal(code, error?["data"]?["code"]?.GetValue<string>());
-        Assert.Contains(says, error!["message"]!.GetValue<string>(), StringComparison.OrdinalIgnoreCase);
+        Assert.Contains(expectedText, error!["message"]!.GetValue<string>(), StringComparison.OrdinalIgnoreCase);
     }
 
     [Fact]
     public async Task Unknown_peer_has_a_neutral_reputation_and_a_peer_cannot_rate_itself()
     {
-        var stranger = await ResultAsync("reputation.explain", ("peerId", Nobody));
-        Assert.Equal((Nobody, 0.5), (stranger["peerId"]!.GetValue<string>(), stranger["reputation"]!.GetValue<double>()));
+        var stranger = await ResultAsync("reputation.explain", ("peerId", UnknownPeerId));
+        Assert.Equal((UnknownPeerId, 0.5), (stranger["peerId"]!.GetValue<string>(), stranger["reputation"]!.GetValue<double>()));
         var reason = Assert.Single(stranger["reasons"]!.AsArray())!;
         Assert.Equal("quarantine", reason["kind"]!.GetValue<string>());
         Assert.StartsWith("No other peer can confirm the peer yet", reason["text"]!.GetValue<string>(), StringComparison.Ordinal);

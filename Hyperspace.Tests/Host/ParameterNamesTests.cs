@@ -16,7 +16,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
     [Fact]
     public async Task Invalid_value_is_rejected_with_the_parameter_name()
     {
-        foreach (var (method, path, member) in Places())
+        foreach (var (method, path, member) in AllMembers())
         {
             var wrong = member.Type == typeof(JsonElement) && !member.IsObject ? JsonValue.Create(TooLong) : JsonNode.Parse("[[0]]")!;
             var error = await ErrorAsync(method, path, member.Name, wrong);
@@ -31,7 +31,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
     [Fact]
     public async Task Unknown_parameter_is_rejected_with_the_closest_known_name()
     {
-        var places = Places().ToList();
+        var places = AllMembers().ToList();
         Assert.Contains(places, place => place.Path == "steps[0].");
         foreach (var (method, path, member) in places)
         {
@@ -111,15 +111,15 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
     }
 
     /// <summary>Returns every member of every request record, including nested records, with its path prefix.</summary>
-    private IEnumerable<(ApiMethod Method, string Path, ApiMember Member)> Places() =>
+    private IEnumerable<(ApiMethod Method, string Path, ApiMember Member)> AllMembers() =>
         from method in peer.Methods
-        from place in PlacesIn(method.Request, "")
+        from place in MembersOf(method.Request, "")
         select (method, place.Path, place.Member);
 
-    private static IEnumerable<(string Path, ApiMember Member)> PlacesIn(ApiRecord record, string path) =>
+    private static IEnumerable<(string Path, ApiMember Member)> MembersOf(ApiRecord record, string path) =>
         record.Members.SelectMany(member =>
             Inner(member.Type) is { } inner
-                ? PlacesIn(inner.Record, $"{path}{member.Name}{(inner.IsList ? "[0]" : "")}.").Prepend((path, member))
+                ? MembersOf(inner.Record, $"{path}{member.Name}{(inner.IsList ? "[0]" : "")}.").Prepend((path, member))
                 : [(path, member)]
         );
 

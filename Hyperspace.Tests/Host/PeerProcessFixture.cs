@@ -66,7 +66,7 @@ public sealed class PeerProcessFixture : IAsyncLifetime
         var reply = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
         if (reply["result"] is { } result)
         {
-            DocumentedResults.Check(Methods.Single(m => m.Name == method).Result, result);
+            ApiResultContract.Check(Methods.Single(m => m.Name == method).Result, result);
         }
 
         return reply;

@@ -23,8 +23,8 @@ namespace Hyperspace.Tests.Host;
 /// <summary>Tests how a real peer behaves while its database files are temporarily unwritable.</summary>
 public sealed class PersistentActorTests : IDisposable
 {
-    private static readonly (string File, string Table)[] Written = [("journal.db", "journal"), ("payments.db", "journal"), ("matrix.db", "outcomes")];
-    private static readonly Type[] Journaled =
+    private static readonly (string File, string Table)[] WrittenTables = [("journal.db", "journal"), ("payments.db", "journal"), ("matrix.db", "outcomes")];
+    private static readonly Type[] JournaledActorTypes =
     [
         .. typeof(JournaledActor).Assembly.GetTypes().Where(type => !type.IsAbstract && type.IsAssignableTo(typeof(JournaledActor))),
     ];
@@ -35,7 +35,7 @@ public sealed class PersistentActorTests : IDisposable
     [ThoroughFact]
     public async Task Every_persistent_actor_reports_a_failed_write_and_recovers_without_a_restart()
     {
-        await using var node = await LoopbackSite.StartAsync(site => site.MapPost("/{chainId:int}", AnswerAsNode));
+        await using var node = await LoopbackSite.StartAsync(site => site.MapPost("/{chainId:int}", HandleChainRpcAsync));
         var options = new PeerOptions
         {
             DataDirectory = _directory.FullName,
@@ -66,9 +66,9 @@ public sealed class PersistentActorTests : IDisposable
         );
         await actors.PrepareAsync();
         var failed = new ConcurrentDictionary<Type, string>();
-        system.ActorOf(Props.Create(() => new Failures(failed)));
+        system.ActorOf(Props.Create(() => new PersistFailureListener(failed)));
 
-        SetFull(true);
+        SetDiskFull(true);
         foreach (var (what, write) in actors.Writes)
         {
             // The first write is in flight while the other two are queued behind it.
@@ -76,17 +76,17 @@ public sealed class PersistentActorTests : IDisposable
             Assert.All(answers, answer => Assert.True(RefusalOf(answer) == ErrorCodes.JournalFailed, $"Unexpected response to writing {what}: {answer}."));
         }
 
-        SetFull(false);
+        SetDiskFull(false);
 
         // If an actor is missing here, add a write for it to PersistentActors.
-        await Eventually.SeenAsync(
-            () => Task.FromResult(string.Join(", ", Journaled.Except(failed.Keys).Select(type => type.Name))),
+        await Eventually.PollAsync(
+            () => Task.FromResult(string.Join(", ", JournaledActorTypes.Except(failed.Keys).Select(type => type.Name))),
             none => none.Length == 0,
             what: "every persistent actor has had a failed write"
         );
         foreach (var (what, write) in actors.Writes)
         {
-            await Eventually.SeenAsync(() => write(4), answer => RefusalOf(answer) is null, what: $"{what} is written");
+            await Eventually.PollAsync(() => write(4), answer => RefusalOf(answer) is null, what: $"{what} is written");
         }
     }
 
@@ -99,7 +99,7 @@ public sealed class PersistentActorTests : IDisposable
         };
 
     /// <summary>Emulates a chain node that reports a token balance for every account and supports no other queries.</summary>
-    private static async Task<object> AnswerAsNode(int chainId, HttpRequest request)
+    private static async Task<object> HandleChainRpcAsync(int chainId, HttpRequest request)
     {
         var asked = (await JsonNode.ParseAsync(request.Body))!;
         var id = asked["id"]!.GetValue<long>();
@@ -127,9 +127,9 @@ public sealed class PersistentActorTests : IDisposable
     }
 
     /// <summary>Makes every write fail as if the disk were full, or restores normal writes.</summary>
-    private void SetFull(bool isFull)
+    private void SetDiskFull(bool isFull)
     {
-        foreach (var (file, table) in Written)
+        foreach (var (file, table) in WrittenTables)
         {
             using var connection = new SqliteConnection($"Data Source={Path.Combine(_directory.FullName, file)};Pooling=False");
             connection.Open();
@@ -140,9 +140,9 @@ public sealed class PersistentActorTests : IDisposable
     }
 
     /// <summary>Collects the actor types that log a persist failure.</summary>
-    private sealed class Failures : ReceiveActor
+    private sealed class PersistFailureListener : ReceiveActor
     {
-        public Failures(ConcurrentDictionary<Type, string> failed)
+        public PersistFailureListener(ConcurrentDictionary<Type, string> failed)
         {
             Context.System.EventStream.Subscribe(Self, typeof(Error));
             Receive<Error>(error =>

@@ -4,7 +4,7 @@ namespace Hyperspace.Tests.Host;
 
 public class ResultScoreTests
 {
-    private const string Asked = """{"query":"channels"}""";
+    private const string Parameters = """{"query":"channels"}""";
 
     [Theory]
     [InlineData("[]", 0)]
@@ -27,11 +27,11 @@ public class ResultScoreTests
     [InlineData("5", 1)]
     public void Result_is_scored_by_its_content(string json, double score)
     {
-        Assert.Equal(score, ResultScore.Compute(true, "as text", json, Asked));
+        Assert.Equal(score, ResultScore.Compute(true, "as text", json, Parameters));
 
         // Many MCP servers return only text content.
-        Assert.Equal(score, ResultScore.Compute(true, json, null, Asked));
-        Assert.Equal(0, ResultScore.Compute(false, json, null, Asked));
+        Assert.Equal(score, ResultScore.Compute(true, json, null, Parameters));
+        Assert.Equal(0, ResultScore.Compute(false, json, null, Parameters));
     }
 
     [Theory]

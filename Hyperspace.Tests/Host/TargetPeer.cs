@@ -14,7 +14,7 @@ public sealed class TargetPeer : IAsyncLifetime
     public const string TaskType = "hostile";
 
     private const long MaxGrowthBytes = 150 << 20;
-    private static readonly TimeSpan QuickAnswer = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-target-");
     private long _memoryAtStart;
     private int _logLinesRead;
@@ -32,7 +32,7 @@ public sealed class TargetPeer : IAsyncLifetime
         await Eventually.TrueAsync(async () =>
             (await InfoAsync())["topics"]!.AsArray().Count(t => t!.GetValue<string>() is "hyperspace/capabilities" or "hyperspace/trajectories/hostile") == 2
         );
-        await KnownAsync();
+        await SnapshotAsync();
         _memoryAtStart = (await InfoAsync())["memoryBytes"]!.GetValue<long>();
     }
 
@@ -43,12 +43,12 @@ public sealed class TargetPeer : IAsyncLifetime
     }
 
     /// <summary>Calls <c>node.info</c>, which must respond quickly even under attack.</summary>
-    internal async Task<JsonNode> InfoAsync() => (await Peer.Api.CallAsync("node.info").WaitAsync(QuickAnswer))!;
+    internal async Task<JsonNode> InfoAsync() => (await Peer.Api.CallAsync("node.info").WaitAsync(ResponseTimeout))!;
 
     internal async Task<long> GossipCounterAsync(string name) => (await InfoAsync())["gossip"]![name]!.GetValue<long>();
 
     /// <summary>Returns a snapshot of all state that remote peers could have changed: tools, runs and the playbook.</summary>
-    internal async Task<string> KnownAsync()
+    internal async Task<string> SnapshotAsync()
     {
         var tools = await Peer.Api.CallAsync("tool.discover", new JsonObject { ["limit"] = 100, ["timeoutMs"] = 100 });
         var taskType = new JsonObject { ["taskType"] = TaskType };
@@ -58,7 +58,7 @@ public sealed class TargetPeer : IAsyncLifetime
     }
 
     /// <summary>Asserts that the peer responds quickly, stays within its memory growth limit and has logged no new errors.</summary>
-    internal async Task AssertWellAsync()
+    internal async Task AssertHealthyAsync()
     {
         var grown = (await InfoAsync())["memoryBytes"]!.GetValue<long>() - _memoryAtStart;
         Assert.True(grown < MaxGrowthBytes, $"The peer's memory usage grew by {grown >> 20} MiB.");

@@ -7,10 +7,10 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Runs the agents in <c>Interop/js/a2a</c>, which are built on the official A2A SDKs, in a separate process.</summary>
-public sealed class A2aPartner : IAsyncLifetime
+public sealed class A2aAgentsFixture : IAsyncLifetime
 {
     private string? _missing;
-    private McpPartner.HttpServer? _server;
+    private McpServersFixture.HttpServer? _server;
 
     /// <summary>The base URL of the agents.</summary>
     public string Url
@@ -29,13 +29,13 @@ public sealed class A2aPartner : IAsyncLifetime
         {
             var script = Path.Combine(NpmFolder.PathOf("a2a"), "agents.mjs");
             var node = new McpServerSpec("stdio://node", [script], new Dictionary<string, string>());
-            _server = await McpPartner.HttpServer.StartAsync(node, PaidPair.FreePort(), "");
+            _server = await McpServersFixture.HttpServer.StartAsync(node, PaidPair.FreePort(), "");
         }
     }
 
     /// <summary>Runs the official client against an agent, given only the agent's card, and returns the client's report.</summary>
-    public static Task<JsonNode> UseAsync(string cardUrl, string token, string binding, string text) =>
-        NpmFolder.SayAsync("a2a", "client.mjs", cardUrl, token, binding, text);
+    public static Task<JsonNode> RunClientAsync(string cardUrl, string token, string binding, string text) =>
+        NpmFolder.RunScriptAsync("a2a", "client.mjs", cardUrl, token, binding, text);
 
     public async Task DisposeAsync()
     {
@@ -48,7 +48,7 @@ public sealed class A2aPartner : IAsyncLifetime
 
 /// <summary>Tests unmodified A2A agents that are announced on one peer and are discovered, called and paid through another.</summary>
 [Collection(PaidPairCollection.Name)]
-public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : IClassFixture<A2aPartner>
+public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partner) : IClassFixture<A2aAgentsFixture>
 {
     [SkippableTheory]
     [InlineData("streamed", null)]
@@ -102,7 +102,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
         var pair = await pairs.ReadyAsync();
         var id = await AnnounceAsync(pair, partner.Url);
         var card = $"{pair.Payer.ApiUrl}{(isAnnouncedByAnother ? $"a2a/{id}/" : "")}.well-known/agent-card.json";
-        var seen = await A2aPartner.UseAsync(card, pair.Payer.Token, binding, "hello Ada");
+        var seen = await A2aAgentsFixture.RunClientAsync(card, pair.Payer.Token, binding, "hello Ada");
         Assert.Equal(isAnnouncedByAnother ? "Zeppelin Researcher" : "Hyperspace", seen["card"]!.GetValue<string>());
         Assert.Equal("""["TASK_STATE_COMPLETED","Hello, Ada."]""", seen["done"]!.ToJsonString());
         Assert.Equal(0.002m, seen["spent"]!.GetValue<decimal>());
@@ -122,7 +122,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
     {
         var pair = await pairs.ReadyAsync();
         var id = await AnnounceAsync(pair, partner.Url);
-        var seen = await NpmFolder.SayAsync("a2a", "old-client.mjs", $"{pair.Payer.ApiUrl}a2a/{id}/.well-known/agent-card.json", pair.Payer.Token, "hello Ada");
+        var seen = await NpmFolder.RunScriptAsync("a2a", "old-client.mjs", $"{pair.Payer.ApiUrl}a2a/{id}/.well-known/agent-card.json", pair.Payer.Token, "hello Ada");
         var expected = JsonNode.Parse(
             """
             {

@@ -39,7 +39,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     {
         var missing = await NpmFolder.InstallAsync("agent-protocol");
         Skip.If(missing is not null, missing);
-        var seen = await NpmFolder.SayAsync("agent-protocol", "client.mjs", Url.ToString(), await TokenAsync(), "shout");
+        var seen = await NpmFolder.RunScriptAsync("agent-protocol", "client.mjs", Url.ToString(), await TokenAsync(), "shout");
         var failed = seen["failed"]!.GetValue<string>();
         Assert.Contains("The archive is closed.", failed, StringComparison.Ordinal);
         seen.AsObject().Remove("failed");
@@ -73,7 +73,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     {
         var missing = await NpmFolder.InstallAsync("agent-protocol");
         Skip.If(missing is not null, missing);
-        var seen = await NpmFolder.SayAsync("agent-protocol", "stream.mjs", Url.ToString(), await TokenAsync(), "shout");
+        var seen = await NpmFolder.RunScriptAsync("agent-protocol", "stream.mjs", Url.ToString(), await TokenAsync(), "shout");
         var expected = JsonNode.Parse(
             """
             {
@@ -150,9 +150,9 @@ public sealed class AgentProtocolTests : IAsyncLifetime
                 Content = JsonContent.Create(new { channels = new[] { "lifecycle" }, since }),
             };
             using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
-            await foreach (var happened in SseParser.Create(await response.Content.ReadAsStreamAsync()).EnumerateAsync())
+            await foreach (var evt in SseParser.Create(await response.Content.ReadAsStreamAsync()).EnumerateAsync())
             {
-                return JsonNode.Parse(happened.Data)!;
+                return JsonNode.Parse(evt.Data)!;
             }
 
             throw new InvalidOperationException("The stream ended.");
@@ -162,17 +162,17 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     [Fact]
     public async Task Run_is_canceled_when_the_waiting_client_disconnects()
     {
-        var task = await LeaveAsync("cancel");
-        await Eventually.SeenAsync(() => TaskAsync(task), seen => seen["status"]!.GetValue<string>() == "canceled");
+        var task = await StartRunAndDisconnectAsync("cancel");
+        await Eventually.PollAsync(() => TaskAsync(task), seen => seen["status"]!.GetValue<string>() == "canceled");
     }
 
     [Fact]
     public async Task Run_continues_after_a_disconnect_when_the_client_requests_it()
     {
-        var task = await LeaveAsync("continue");
-        var work = await Eventually.SeenAsync(() => Task.FromResult(_agent.Tasks.FirstOrDefault()), seen => seen is not null);
+        var task = await StartRunAndDisconnectAsync("continue");
+        var work = await Eventually.PollAsync(() => Task.FromResult(_agent.Tasks.FirstOrDefault()), seen => seen is not null);
         await _agent.CallAsync("recursive.complete", new JsonObject { ["taskId"] = work!["taskId"]!.GetValue<string>(), ["output"] = "Read." });
-        await Eventually.SeenAsync(() => TaskAsync(task), seen => seen["output"]?.GetValue<string>() == "Read.");
+        await Eventually.PollAsync(() => TaskAsync(task), seen => seen["output"]?.GetValue<string>() == "Read.");
     }
 
     // From the second message on, the agent receives the whole conversation.
@@ -195,7 +195,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     }
 
     /// <summary>Starts a run, disconnects while waiting for it, and returns its task id.</summary>
-    private async Task<string> LeaveAsync(string onDisconnect)
+    private async Task<string> StartRunAndDisconnectAsync(string onDisconnect)
     {
         using var client = new CancellationTokenSource();
         var body = new
@@ -205,7 +205,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
             on_disconnect = onDisconnect,
         };
         var waiting = _http.PostAsJsonAsync("runs/wait", body, client.Token);
-        var listed = await Eventually.SeenAsync(async () => (await _network.Members[0].CallAsync("recursive.list"))!.AsArray(), tasks => tasks.Count == 1);
+        var listed = await Eventually.PollAsync(async () => (await _network.Members[0].CallAsync("recursive.list"))!.AsArray(), tasks => tasks.Count == 1);
         await client.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         return listed[0]!["taskId"]!.GetValue<string>();

@@ -38,7 +38,7 @@ public sealed class AnnouncedNetwork : IAsyncLifetime
         await OfferAsync("helm-deploy", "Deploys an app to kubernetes with helm.", ["kubernetes"], documents.FullName);
         await DescribeAsync("kubernetes-deployment-patterns", "Patterns to deploy apps to kubernetes.");
         await DescribeAsync("monitoring-setup", "Sets up monitoring of an app.");
-        await UntilKnownAsync();
+        await WaitForDiscoveryAsync();
     }
 
     public async Task DisposeAsync()
@@ -49,17 +49,17 @@ public sealed class AnnouncedNetwork : IAsyncLifetime
     }
 
     /// <summary>Restarts the agent's peer with a chain on which its wallet has tokens.</summary>
-    internal async Task UseAsync(LocalChain chain, ulong tokens)
+    internal async Task RestartWithChainAsync(LocalChain chain, ulong tokens)
     {
         await Agent.DisposeAsync();
         await File.WriteAllTextAsync(Path.Combine(Data, "chains.json"), chain.ChainsFile);
-        await chain.GiveAsync(IdentityStore.LoadOrCreate(Data, TimeProvider.System).Wallet.Address, tokens);
+        await chain.FundAsync(IdentityStore.LoadOrCreate(Data, TimeProvider.System).Wallet.Address, tokens);
         await StartAgentAsync();
-        await UntilKnownAsync();
+        await WaitForDiscoveryAsync();
     }
 
-    private Task UntilKnownAsync() =>
-        Eventually.TrueOfAsync(
+    private Task WaitForDiscoveryAsync() =>
+        Eventually.TrueWithLogsAsync(
             "the agent's peer has discovered the provider's capabilities",
             async () =>
                 (await Agent.Api.CallAsync("matrix.search", new JsonObject { ["query"] = "deploy my app to kubernetes with monitoring" }))!.AsArray().Count >= 3

@@ -11,8 +11,8 @@ namespace Hyperspace.Tests.Interop;
 /// only refusals can be tested on loopback. A successful dial-back is tested if this machine also has the address 11.0.0.2, for example in a separate network
 /// namespace.
 /// </summary>
-[Collection(JsPartnerCollection.Name)]
-public class AutoNatInteropTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class AutoNatInteropTests(JsLibp2pFixture js)
 {
     private const string PublicAddress = "11.0.0.2";
 

@@ -23,8 +23,8 @@ public class ChannelOnChainTests
     public async Task Channel_is_funded_used_topped_up_and_closed_with_exact_balances()
     {
         await using var chain = await LocalChain.StartAsync(808080);
-        await chain.GiveAsync(ChannelPair.Payer.Wallet.Address, Tokens);
-        await chain.GiveAsync(ChannelPair.Payee.Wallet.Address, 0);
+        await chain.FundAsync(ChannelPair.Payer.Wallet.Address, Tokens);
+        await chain.FundAsync(ChannelPair.Payee.Wallet.Address, 0);
         var network = new LoopbackNetwork();
         await using var payer = await StartAsync(ChannelPair.Payer, chain, network);
         await using var payee = await StartAsync(ChannelPair.Payee, chain, network);

@@ -18,9 +18,9 @@ public class ContractsTests
         using var timeout = new CancellationTokenSource(CompileTimeout);
         try
         {
-            var said = await compile.StandardError.ReadToEndAsync(timeout.Token);
+            var errors = await compile.StandardError.ReadToEndAsync(timeout.Token);
             await compile.WaitForExitAsync(timeout.Token);
-            Assert.True(compile.ExitCode == 0, said);
+            Assert.True(compile.ExitCode == 0, errors);
         }
         finally
         {

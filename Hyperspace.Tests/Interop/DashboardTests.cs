@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Interop;
 public sealed class DashboardTests
 {
     private const string Folder = "dashboard";
-    private static readonly string[] Names = ["chromium", "chromium-browser", "google-chrome"];
+    private static readonly string[] BrowserNames = ["chromium", "chromium-browser", "google-chrome"];
 
     [ThoroughFact]
     public async Task Served_files_match_a_fresh_build_of_the_sources()
@@ -23,9 +23,9 @@ public sealed class DashboardTests
             var start = new ProcessStartInfo("npm", ["run", "build"]) { WorkingDirectory = NpmFolder.PathOf(source), RedirectStandardOutput = true };
             start.Environment["DASHBOARD_OUT"] = built.FullName;
             using var build = Process.Start(start)!;
-            var said = await build.StandardOutput.ReadToEndAsync();
+            var output = await build.StandardOutput.ReadToEndAsync();
             await build.WaitForExitAsync();
-            Assert.True(build.ExitCode == 0, said);
+            Assert.True(build.ExitCode == 0, output);
             Assert.Equal(FilesIn(Path.Combine(NpmFolder.PathOf(source), "../Hyperspace.Host/Endpoints/Dashboard/files")), FilesIn(built.FullName));
         }
         finally
@@ -46,13 +46,13 @@ public sealed class DashboardTests
     public async Task Seller_offers_a_tool_sees_a_sale_changes_the_price_and_withdraws_the_tool()
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
-        Skip.IfNot(folders.Any(f => Names.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed. Run 'apt-get install chromium'.");
+        Skip.IfNot(folders.Any(f => BrowserNames.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed. Run 'apt-get install chromium'.");
         var missing = await NpmFolder.InstallAsync(Folder);
         Skip.If(missing is not null, missing);
         await using var network = await MemoryNetwork.StartAsync(2);
         var (seller, buyer) = (network.Members[0], network.Members[1].Peer);
         var link = (await seller.CallAsync("dashboard.link", new { }))!["url"]!.GetValue<string>();
-        var seen = await NpmFolder.SayAsync(Folder, "walk.mjs", link, buyer.Api.ToString(), await File.ReadAllTextAsync(buyer.TokenFile));
+        var seen = await NpmFolder.RunScriptAsync(Folder, "walk.mjs", link, buyer.Api.ToString(), await File.ReadAllTextAsync(buyer.TokenFile));
         var expected = JsonNode.Parse(
             """
             {

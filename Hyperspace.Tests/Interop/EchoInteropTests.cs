@@ -4,8 +4,8 @@ using Hyperspace.Tests.Libp2p.Switch;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests echo with half-close against js-libp2p 2 and 3. The initiator compares the returned bytes and waits for the remote side to close.</summary>
-[Collection(JsPartnerCollection.Name)]
-public class EchoInteropTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class EchoInteropTests(JsLibp2pFixture js)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);
 

@@ -101,7 +101,7 @@ internal sealed record EscrowChannelFixture(
     public Task<BigInteger> TokensOfPayee() => Chain.TokensOfAsync(Payee.Address);
 
     /// <summary>Returns the amount of this channel's funds that the escrow should still hold.</summary>
-    public async Task<BigInteger> TokensOfEscrowOf(EscrowChannel channel) => FundedWith - await TokensOfPayer() - (BigInteger)channel.Settled;
+    public async Task<BigInteger> TokensInEscrow(EscrowChannel channel) => FundedWith - await TokensOfPayer() - (BigInteger)channel.Settled;
 
     public Task PayerSends(byte[] data, ReadOnlyMemory<byte>? to = null) => SendsAsync(Payer, to ?? Escrow, data);
 

@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>
 /// Tests channels funded by an EIP-3009 authorization that another party submits. An authorization can fund only the channel that it was signed for.
 /// </summary>
-public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<AnvilPartner>
+public sealed class EscrowFundingTests(AnvilFixture anvil) : IClassFixture<AnvilFixture>
 {
     private const ulong Deposit = 5_000_001;
 

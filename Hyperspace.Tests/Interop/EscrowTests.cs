@@ -6,7 +6,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests fund transfers and access control of the escrow contract on anvil, for each supported chain id.</summary>
-public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner>
+public sealed class EscrowTests(AnvilFixture anvil) : IClassFixture<AnvilFixture>
 {
     private const ulong Deposit = 5_000_001;
 
@@ -31,7 +31,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
         Assert.Equal(at.FundedWith - 3_000_001, await at.TokensOfPayer());
         var closed = await at.ChannelAsync();
         Assert.True(closed.Finalized);
-        Assert.Equal(0, await at.TokensOfEscrowOf(closed));
+        Assert.Equal(0, await at.TokensInEscrow(closed));
         Assert.Equal("ChannelFinalized", await at.PayeeIsRefused(EscrowCalls.Settle(at.Id, 4_000_000, at.Voucher(4_000_000))));
     }
 

@@ -4,8 +4,8 @@ using Hyperspace.Tests.Libp2p.GossipSub;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests GossipSub against js-libp2p 2 and 3 in both directions.</summary>
-[Collection(JsPartnerCollection.Name)]
-public class GossipSubInteropTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class GossipSubInteropTests(JsLibp2pFixture js)
 {
     private const string Topic = "hyperspace/tasks/interop";
     private static readonly int[] Sizes = [0, 1, 511, 512, 64 << 10, 1 << 20];

@@ -5,8 +5,8 @@ using Hyperspace.Tests.Libp2p.GossipSub;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests GossipSub v1.1 and v1.2 features against js-libp2p 3.3: IDONTWANT, peer exchange, and many js peers connected to one local peer.</summary>
-[Collection(JsPartnerCollection.Name)]
-public class GossipSubV12InteropTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class GossipSubV12InteropTests(JsLibp2pFixture js)
 {
     private const string Topic = "hyperspace/tasks/interop";
     private const string Other = "hyperspace/tasks/other";
@@ -18,20 +18,20 @@ public class GossipSubV12InteropTests(JsPartner js)
     [ThoroughFact]
     public async Task IDONTWANT_for_a_large_message_is_sent_before_validation_completes()
     {
-        await using var bringer = await js.StartAsync(3, Options);
+        await using var publisher = await js.StartAsync(3, Options);
         await using var other = await js.StartAsync(3, Options);
         await using var us = await GossipPeer.StartAsync();
         var verdict = new TaskCompletionSource<Validation>();
         us.Gossip.RegisterValidator(Topic, async (_, cancellationToken) => await verdict.Task.WaitAsync(cancellationToken));
         us.Subscribe(Topic);
-        foreach (var peer in (JsPeer[])[bringer, other])
+        foreach (var peer in (JsPeer[])[publisher, other])
         {
             await JoinAsync(us, peer, Topic);
         }
 
-        await bringer.PublishAsync(Topic, Large);
-        await Eventually.TrueAsync(async () => await RefusalsAtAsync(other, us) == 1, what: "the js peer has received our IDONTWANT");
-        Assert.Equal((0, 0), (us.Gossip.Counters.Delivered, await RefusalsAtAsync(bringer, us)));
+        await publisher.PublishAsync(Topic, Large);
+        await Eventually.TrueAsync(async () => await CountIDontWantsAsync(other, us) == 1, what: "the js peer has received our IDONTWANT");
+        Assert.Equal((0, 0), (us.Gossip.Counters.Delivered, await CountIDontWantsAsync(publisher, us)));
         verdict.SetResult(Validation.Accept);
         Assert.Equal(Large, (await GossipPeer.NextAsync(other.Messages)).Data);
     }
@@ -148,6 +148,6 @@ public class GossipSubV12InteropTests(JsPartner js)
         );
     }
 
-    private static async Task<int> RefusalsAtAsync(JsPeer peer, GossipPeer us) =>
+    private static async Task<int> CountIDontWantsAsync(JsPeer peer, GossipPeer us) =>
         (await peer.CallAsync("idontwants", new { peer = us.PeerId.ToString() })).GetProperty("count").GetInt32();
 }

@@ -13,12 +13,12 @@ public sealed record JsMessage(string Topic, string? From, byte[] Data);
 public sealed class JsPeer : IAsyncDisposable
 {
     private readonly Channel<JsMessage> _messages = Channel.CreateUnbounded<JsMessage>();
-    private readonly Task _sorting;
+    private readonly Task _reading;
 
     private JsPeer(JsonLinesPeer lines)
     {
         Lines = lines;
-        _sorting = SortAsync();
+        _reading = ReadMessagesAsync();
     }
 
     /// <summary>The node's process and its JSON Lines interface.</summary>
@@ -72,10 +72,10 @@ public sealed class JsPeer : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Lines.DisposeAsync();
-        await _sorting;
+        await _reading;
     }
 
-    private async Task SortAsync()
+    private async Task ReadMessagesAsync()
     {
         await foreach (var line in Lines.Events.ReadAllAsync())
         {

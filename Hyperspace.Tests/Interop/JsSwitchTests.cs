@@ -3,8 +3,8 @@ using Hyperspace.Tests.Libp2p.Switch;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests TCP, multistream-select, Noise, Yamux, Identify and Ping against js-libp2p 2 and 3 in both directions.</summary>
-[Collection(JsPartnerCollection.Name)]
-public class JsSwitchTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class JsSwitchTests(JsLibp2pFixture js)
 {
     [ThoroughTheory]
     [InlineData(2)]
@@ -66,7 +66,7 @@ public class JsSwitchTests(JsPartner js)
 
         await peer.CallAsync("handle", new { protocol = "/hyperspace/late/1.0.0" });
         await Eventually.TrueAsync(() => us.Switch.Find(peer.PeerId)!.Protocols.Contains("/hyperspace/late/1.0.0"));
-        Assert.Contains($"updated {peer.PeerId}", us.News);
+        Assert.Contains($"updated {peer.PeerId}", us.Events);
 
         us.Switch.Handle("/hyperspace/ours/1.0.0", TestSwitch.EchoAsync);
         await Eventually.TrueAsync(async () => (await peer.ProtocolsAsync(us.PeerId)).Contains("/hyperspace/ours/1.0.0"));
@@ -85,8 +85,8 @@ public class JsSwitchTests(JsPartner js)
         Assert.Equal(data, await us.EchoAsync(peer.PeerId, data));
         await us.UntilIdentifiedAsync(peer.PeerId);
         await us.Switch.DisconnectAsync(peer.PeerId);
-        await us.UntilNewsAsync(news => news.Contains($"disconnected {peer.PeerId}"));
-        Assert.Single(us.News, $"disconnected {peer.PeerId}");
+        await us.UntilEventsAsync(news => news.Contains($"disconnected {peer.PeerId}"));
+        Assert.Single(us.Events, $"disconnected {peer.PeerId}");
     }
 
     [ThoroughTheory]
@@ -110,7 +110,7 @@ public class JsSwitchTests(JsPartner js)
         await us.Switch.DialAsync(peer.Addresses[0]);
         await us.UntilIdentifiedAsync(peer.PeerId);
         await peer.DisposeAsync();
-        await us.UntilNewsAsync(news => news.Contains($"disconnected {peer.PeerId}"));
+        await us.UntilEventsAsync(news => news.Contains($"disconnected {peer.PeerId}"));
         Assert.Empty(us.Switch.ConnectedPeers);
     }
 

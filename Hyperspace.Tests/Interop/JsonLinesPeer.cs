@@ -88,12 +88,12 @@ public sealed class JsonLinesPeer : IAsyncDisposable
     /// <summary>Runs a command and returns its reply. On an error or timeout, throws an exception that includes the process's stderr.</summary>
     public async Task<JsonElement> CallAsync(string cmd, object? arguments = null, TimeSpan? timeout = null)
     {
-        var answer = await AskAsync(cmd, arguments, timeout);
+        var answer = await SendAsync(cmd, arguments, timeout);
         return answer.GetProperty("ok").GetBoolean() ? answer : throw Failure(cmd, answer.GetProperty("error").GetString()!);
     }
 
     /// <summary>Runs a command and returns its reply, even if the reply is an error.</summary>
-    public async Task<JsonElement> AskAsync(string cmd, object? arguments = null, TimeSpan? timeout = null)
+    public async Task<JsonElement> SendAsync(string cmd, object? arguments = null, TimeSpan? timeout = null)
     {
         var id = Interlocked.Increment(ref _lastId);
         var reply = new TaskCompletionSource<JsonElement>(TaskCreationOptions.RunContinuationsAsynchronously);

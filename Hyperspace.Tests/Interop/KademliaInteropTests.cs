@@ -8,8 +8,8 @@ using Hyperspace.Tests.Libp2p.Switch;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests the DHT against the kad-dht of js-libp2p 2 and 3: peers, providers and records, in both directions.</summary>
-[Collection(JsPartnerCollection.Name)]
-public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
+[Collection(JsLibp2pCollection.Name)]
+public sealed class KademliaInteropTests(JsLibp2pFixture js) : IAsyncLifetime
 {
     private readonly List<IAsyncDisposable> _running = [];
 
@@ -28,11 +28,11 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [InlineData(3)]
     public async Task Local_and_js_peers_find_each_other_through_another_js_peer(int line)
     {
-        var (near, far) = (await JsAsync(line), await JsAsync(line));
-        var (us, dht) = await UsAsync();
+        var (near, far) = (await StartJsAsync(line), await StartJsAsync(line));
+        var (us, dht) = await StartLocalAsync();
         await near.DialAsync(far.Addresses[0]);
-        await JsKnowsAsync(near, 1);
-        await MeetAsync(us, dht, near);
+        await WaitForJsTableSizeAsync(near, 1);
+        await ConnectAsync(us, dht, near);
 
         var found = await dht.FindPeerAsync(far.PeerId);
         Assert.Contains(far.Addresses[0].WithoutPeer(), found!.Addresses);
@@ -46,10 +46,10 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [InlineData(3)]
     public async Task Js_peer_finds_another_js_peer_through_the_local_peer(int line)
     {
-        var (one, two) = (await JsAsync(line), await JsAsync(line));
-        var (us, dht) = await UsAsync();
-        await MeetAsync(us, dht, one);
-        await MeetAsync(us, dht, two);
+        var (one, two) = (await StartJsAsync(line), await StartJsAsync(line));
+        var (us, dht) = await StartLocalAsync();
+        await ConnectAsync(us, dht, one);
+        await ConnectAsync(us, dht, two);
         var reply = await one.CallAsync("dhtFindPeer", new { peer = two.PeerId.ToString() });
         Assert.Equal(two.PeerId.ToString(), reply.GetProperty("peer").GetString());
         Assert.Contains(JsPeer.Strings(reply, "addrs"), a => a.StartsWith(two.Addresses[0].WithoutPeer().ToString(), StringComparison.Ordinal));
@@ -60,13 +60,13 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [InlineData(3)]
     public async Task Providers_are_found_in_both_directions(int line)
     {
-        var (near, far) = (await JsAsync(line), await JsAsync(line));
-        var (us, dht) = await UsAsync();
+        var (near, far) = (await StartJsAsync(line), await StartJsAsync(line));
+        var (us, dht) = await StartLocalAsync();
         await near.DialAsync(far.Addresses[0]);
-        await JsKnowsAsync(near, 1);
-        await MeetAsync(us, dht, near);
+        await WaitForJsTableSizeAsync(near, 1);
+        await ConnectAsync(us, dht, near);
 
-        var ours = Peers.Multihash("ours");
+        var ours = DhtTestPeers.Multihash("ours");
         Assert.Equal(2, await dht.ProvideAsync(ours));
         foreach (var peer in (JsPeer[])[near, far])
         {
@@ -76,7 +76,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
             Assert.NotEmpty(JsPeer.Strings(provider, "addrs"));
         }
 
-        var theirs = Peers.Multihash("theirs");
+        var theirs = DhtTestPeers.Multihash("theirs");
         await far.CallAsync("dhtProvide", new { key = Convert.ToBase64String(theirs) });
         await Eventually.TrueAsync(async () => (await ProvidersAsync(dht, theirs)).Any(p => p.Peer == far.PeerId && p.Addresses.Count > 0));
     }
@@ -86,11 +86,11 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [InlineData(3)]
     public async Task Records_are_stored_and_retrieved_in_both_directions(int line)
     {
-        var (near, far) = (await JsAsync(line), await JsAsync(line));
-        var (us, dht) = await UsAsync();
+        var (near, far) = (await StartJsAsync(line), await StartJsAsync(line));
+        var (us, dht) = await StartLocalAsync();
         await near.DialAsync(far.Addresses[0]);
-        await JsKnowsAsync(near, 1);
-        await MeetAsync(us, dht, near);
+        await WaitForJsTableSizeAsync(near, 1);
+        await ConnectAsync(us, dht, near);
 
         var key = "/hyperspace/peer/ours"u8.ToArray();
         Assert.Equal(2, await dht.PutValueAsync(key, "+from us"u8.ToArray()));
@@ -109,9 +109,9 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [ThoroughFact]
     public async Task Record_from_js_is_stored_only_if_it_passes_validation()
     {
-        var peer = await JsAsync(3);
-        var (us, dht) = await UsAsync();
-        await MeetAsync(us, dht, peer);
+        var peer = await StartJsAsync(3);
+        var (us, dht) = await StartLocalAsync();
+        await ConnectAsync(us, dht, peer);
         await PutAsync("/hyperspace/peer/good", "+good");
         await PutAsync("/hyperspace/peer/bad", "bad");
         _running.Remove(peer);
@@ -131,9 +131,9 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [InlineData(3)]
     public async Task Newer_local_record_replaces_the_record_stored_by_js(int line)
     {
-        var peer = await JsAsync(line, new { records = "plus" });
-        var (us, dht) = await UsAsync();
-        await MeetAsync(us, dht, peer);
+        var peer = await StartJsAsync(line, new { records = "plus" });
+        var (us, dht) = await StartLocalAsync();
+        await ConnectAsync(us, dht, peer);
         var key = "/hyperspace/peer/x"u8.ToArray();
         Assert.Equal(1, await dht.PutValueAsync(key, "+1"u8.ToArray()));
         Assert.Equal(1, await dht.PutValueAsync(key, "+2"u8.ToArray()));
@@ -147,10 +147,10 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [InlineData(3)]
     public async Task Newer_record_from_js_replaces_the_local_record_but_an_older_one_does_not(int line)
     {
-        var (near, far) = (await JsAsync(line, new { records = "plus" }), await JsAsync(line, new { records = "plus" }));
-        var (us, dht) = await UsAsync();
-        await MeetAsync(us, dht, near);
-        await MeetAsync(us, dht, far);
+        var (near, far) = (await StartJsAsync(line, new { records = "plus" }), await StartJsAsync(line, new { records = "plus" }));
+        var (us, dht) = await StartLocalAsync();
+        await ConnectAsync(us, dht, near);
+        await ConnectAsync(us, dht, far);
         await PutAsync(near, "+1");
         await PutAsync(far, "+2");
         Assert.Equal("+2", await HeldAsync());
@@ -170,9 +170,9 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [InlineData(3)]
     public async Task Record_rejected_by_js_is_not_stored_there(int line)
     {
-        var peer = await JsAsync(line, new { records = "plus" });
-        var (us, dht) = await UsAsync(validator: new AnyValidator());
-        await MeetAsync(us, dht, peer);
+        var peer = await StartJsAsync(line, new { records = "plus" });
+        var (us, dht) = await StartLocalAsync(validator: new AcceptAllValidator());
+        await ConnectAsync(us, dht, peer);
         var taken = await dht.PutValueAsync("/hyperspace/peer/bad"u8.ToArray(), "bad"u8.ToArray());
 
         // Version 2 echoes a record even if it does not store it.
@@ -181,8 +181,8 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
         await dht.DisposeAsync();
         await us.DisposeAsync();
 
-        var (later, laterDht) = await UsAsync(validator: new AnyValidator());
-        await MeetAsync(later, laterDht, peer);
+        var (later, laterDht) = await StartLocalAsync(validator: new AcceptAllValidator());
+        await ConnectAsync(later, laterDht, peer);
         Assert.Equal("+good", Encoding.UTF8.GetString((await laterDht.GetValueAsync("/hyperspace/peer/good"u8.ToArray()))!.Value.Span));
         Assert.Null(await laterDht.GetValueAsync("/hyperspace/peer/bad"u8.ToArray()));
     }
@@ -192,9 +192,9 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [InlineData(3)]
     public async Task Invalid_record_stored_by_js_is_not_returned(int line)
     {
-        var peer = await JsAsync(line);
-        var (us, dht) = await UsAsync();
-        await MeetAsync(us, dht, peer);
+        var peer = await StartJsAsync(line);
+        var (us, dht) = await StartLocalAsync();
+        await ConnectAsync(us, dht, peer);
         await PutAsync(peer, "bad");
         Assert.Null(await dht.GetValueAsync("/hyperspace/peer/x"u8.ToArray()));
         Assert.Equal("bad", Text(await peer.CallAsync("dhtGet", new { key = Convert.ToBase64String("/hyperspace/peer/x"u8) })));
@@ -205,9 +205,9 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [InlineData(3)]
     public async Task Client_mode_withdraws_the_DHT_protocol_from_js_and_server_mode_restores_it(int line)
     {
-        var peer = await JsAsync(line);
-        var (us, dht) = await UsAsync();
-        await MeetAsync(us, dht, peer);
+        var peer = await StartJsAsync(line);
+        var (us, dht) = await StartLocalAsync();
+        await ConnectAsync(us, dht, peer);
         dht.Mode = KademliaMode.Client;
 
         // js-libp2p also lists the protocols of streams that a peer has opened, such as for an in-flight lookup, until that peer's next Identify push.
@@ -226,24 +226,24 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     public async Task Five_js_and_five_local_peers_form_one_network_on_a_custom_protocol()
     {
         const string Protocol = "/other/kad/1.0.0";
-        var theirs = await Task.WhenAll(((int[])[2, 3, 3, 2, 3]).Select(line => JsAsync(line, new { records = "plus", kadProtocol = Protocol })));
+        var theirs = await Task.WhenAll(((int[])[2, 3, 3, 2, 3]).Select(line => StartJsAsync(line, new { records = "plus", kadProtocol = Protocol })));
         var ours = new List<(TestSwitch Switch, KademliaService Dht)>();
         for (var i = 0; i < 5; i++)
         {
-            ours.Add(await UsAsync(Protocol));
+            ours.Add(await StartLocalAsync(Protocol));
         }
 
         // Build a chain of alternating implementations. Each peer connects to its two neighbors and finds the rest through them.
         for (var i = 0; i < 5; i++)
         {
-            await MeetAsync(ours[i].Switch, ours[i].Dht, theirs[i]);
+            await ConnectAsync(ours[i].Switch, ours[i].Dht, theirs[i]);
             if (i > 0)
             {
-                await MeetAsync(ours[i].Switch, ours[i].Dht, theirs[i - 1]);
+                await ConnectAsync(ours[i].Switch, ours[i].Dht, theirs[i - 1]);
             }
         }
 
-        var (key, provided) = ("/hyperspace/peer/ten"u8.ToArray(), Peers.Multihash("ten"));
+        var (key, provided) = ("/hyperspace/peer/ten"u8.ToArray(), DhtTestPeers.Multihash("ten"));
         Assert.InRange(await ours[0].Dht.PutValueAsync(key, "+ours"u8.ToArray()), 5, 9);
         Assert.InRange(await ours[4].Dht.ProvideAsync(provided), 5, 9);
         await theirs[4].CallAsync("dhtProvide", new { key = Convert.ToBase64String(provided) });
@@ -272,10 +272,10 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [SkippableFact]
     public async Task Both_js_versions_share_records_through_the_local_peer()
     {
-        var (older, newer) = (await JsAsync(2), await JsAsync(3));
-        var (us, dht) = await UsAsync();
-        await MeetAsync(us, dht, older);
-        await MeetAsync(us, dht, newer);
+        var (older, newer) = (await StartJsAsync(2), await StartJsAsync(3));
+        var (us, dht) = await StartLocalAsync();
+        await ConnectAsync(us, dht, older);
+        await ConnectAsync(us, dht, newer);
         var key = "/hyperspace/peer/older"u8.ToArray();
         await older.CallAsync("dhtPut", new { key = Convert.ToBase64String(key), value = Convert.ToBase64String("+across"u8) });
         Assert.Equal("+across", Text(await newer.CallAsync("dhtGet", new { key = Convert.ToBase64String(key) })));
@@ -293,7 +293,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     private static Task PutAsync(JsPeer peer, string value) =>
         peer.CallAsync("dhtPut", new { key = Convert.ToBase64String("/hyperspace/peer/x"u8), value = Convert.ToBase64String(Encoding.UTF8.GetBytes(value)) });
 
-    private async Task<JsPeer> JsAsync(int line, object? options = null)
+    private async Task<JsPeer> StartJsAsync(int line, object? options = null)
     {
         var peer = await js.StartAsync(line, options);
         lock (_running)
@@ -304,7 +304,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
         return peer;
     }
 
-    private async Task<(TestSwitch Switch, KademliaService Dht)> UsAsync(string protocol = "/hyperspace/kad/1.0.0", IRecordValidator? validator = null)
+    private async Task<(TestSwitch Switch, KademliaService Dht)> StartLocalAsync(string protocol = "/hyperspace/kad/1.0.0", IRecordValidator? validator = null)
     {
         var node = await TestSwitch.StartAsync();
         _running.Add(node);
@@ -323,15 +323,15 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     /// <summary>
     /// Dials a js peer and waits until each side is in the other's routing table. js-libp2p adds a peer only after a ping over the DHT protocol.
     /// </summary>
-    private static async Task MeetAsync(TestSwitch us, KademliaService dht, JsPeer peer)
+    private static async Task ConnectAsync(TestSwitch us, KademliaService dht, JsPeer peer)
     {
         var (ourSize, theirSize) = (dht.RoutingTableSize, await SizeAsync(peer));
         await us.Switch.DialAsync(peer.Addresses[0]);
         await Eventually.TrueAsync(() => dht.RoutingTableSize > ourSize);
-        await JsKnowsAsync(peer, theirSize + 1);
+        await WaitForJsTableSizeAsync(peer, theirSize + 1);
     }
 
-    private static Task JsKnowsAsync(JsPeer peer, int count) => Eventually.TrueAsync(async () => await SizeAsync(peer) >= count);
+    private static Task WaitForJsTableSizeAsync(JsPeer peer, int count) => Eventually.TrueAsync(async () => await SizeAsync(peer) >= count);
 
     private static async Task<int> SizeAsync(JsPeer peer) => (await peer.CallAsync("dhtRoutingTable")).GetProperty("size").GetInt32();
 
@@ -347,7 +347,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     }
 
     /// <summary>A validator that accepts every record, including those that the js peer rejects.</summary>
-    private sealed class AnyValidator : IRecordValidator
+    private sealed class AcceptAllValidator : IRecordValidator
     {
         public bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => true;
 

@@ -69,14 +69,14 @@ internal sealed class LocalChain : IAsyncDisposable
         }.ToJsonString();
 
     /// <summary>Installs anvil and returns null, or returns the reason why anvil is unavailable.</summary>
-    public static Task<string?> WhyMissingAsync() => NpmFolder.InstallAsync("anvil");
+    public static Task<string?> GetSkipReasonAsync() => NpmFolder.InstallAsync("anvil");
 
     /// <summary>Starts a chain, or skips the test if anvil is unavailable.</summary>
     /// <param name="chainId">The EIP-155 chain id.</param>
     /// <param name="confirmations">The number of confirmations to set in <see cref="Options"/>.</param>
     public static async Task<LocalChain> StartAsync(ulong chainId, int confirmations = 0)
     {
-        var missing = await WhyMissingAsync();
+        var missing = await GetSkipReasonAsync();
         Skip.If(missing is not null, missing);
         var anvil = Process.Start(
             new ProcessStartInfo(
@@ -122,18 +122,18 @@ internal sealed class LocalChain : IAsyncDisposable
     public async Task<Secp256k1Wallet> WalletAsync(string label, ulong tokens = 0)
     {
         var wallet = Secp256k1Wallet.FromPrivateKey(Keccak256.Hash(Encoding.UTF8.GetBytes(label)));
-        await GiveAsync(wallet.Address, tokens);
+        await FundAsync(wallet.Address, tokens);
         return wallet;
     }
 
     /// <summary>Funds an account with ether for gas and with tokens.</summary>
-    public async Task GiveAsync(ReadOnlyMemory<byte> address, ulong tokens)
+    public async Task FundAsync(ReadOnlyMemory<byte> address, ulong tokens)
     {
-        await AskAsync("anvil_setBalance", Hex.Encode(address.Span), "0x56bc75e2d63100000");
+        await CallRpcAsync("anvil_setBalance", Hex.Encode(address.Span), "0x56bc75e2d63100000");
         if (tokens > 0)
         {
             var minter = Secp256k1Wallet.FromPrivateKey(Keccak256.Hash("minter"u8));
-            await AskAsync("anvil_setBalance", Hex.Encode(minter.Address.Span), "0x56bc75e2d63100000");
+            await CallRpcAsync("anvil_setBalance", Hex.Encode(minter.Address.Span), "0x56bc75e2d63100000");
             Assert.True((await SendAsync(minter, Options.Token.Address, Abi.EncodeCall("mint(address,uint256)", address.ToArray(), tokens))).Succeeded);
         }
     }
@@ -142,15 +142,15 @@ internal sealed class LocalChain : IAsyncDisposable
     /// Deploys the test token with the address and name of a well-known public token, so that clients with default settings can pay in it. Existing escrows and
     /// balances are not migrated.
     /// </summary>
-    public async Task PoseAsAsync(string address, string name)
+    public async Task ImpersonateTokenAsync(string address, string name)
     {
         var deployer = await WalletAsync("deployer");
         var model = Hex.Encode((await DeployAsync(deployer, "TestToken", name, Options.Token.Version, "tUSD")).Span);
-        await AskAsync("anvil_setCode", address, (await AskAsync("eth_getCode", model, "latest")).GetString()!);
+        await CallRpcAsync("anvil_setCode", address, (await CallRpcAsync("eth_getCode", model, "latest")).GetString()!);
         foreach (var slot in (string[])["0x0", "0x1", "0x2"])
         {
             // Copy the storage slots that hold the name, version and symbol.
-            await AskAsync("anvil_setStorageAt", address, slot, (await AskAsync("eth_getStorageAt", model, slot, "latest")).GetString()!);
+            await CallRpcAsync("anvil_setStorageAt", address, slot, (await CallRpcAsync("eth_getStorageAt", model, slot, "latest")).GetString()!);
         }
 
         Options = Options with { Token = Options.Token with { Address = Convert.FromHexString(address.AsSpan(2)), Name = name } };
@@ -191,18 +191,18 @@ internal sealed class LocalChain : IAsyncDisposable
     /// <summary>Advances the chain's clock and mines a block.</summary>
     public async Task AdvanceAsync(TimeSpan by)
     {
-        await AskAsync("evm_increaseTime", (long)by.TotalSeconds);
+        await CallRpcAsync("evm_increaseTime", (long)by.TotalSeconds);
         await MineAsync();
     }
 
     /// <summary>Mines blocks.</summary>
-    public Task MineAsync(int blocks = 1) => AskAsync("anvil_mine", "0x" + blocks.ToString("x", CultureInfo.InvariantCulture));
+    public Task MineAsync(int blocks = 1) => CallRpcAsync("anvil_mine", "0x" + blocks.ToString("x", CultureInfo.InvariantCulture));
 
     /// <summary>Returns the timestamp of the latest block, in Unix seconds.</summary>
-    public async Task<ulong> NowAsync() => RpcValue.ReadUInt64((await AskAsync("eth_getBlockByNumber", "latest", false)).GetProperty("timestamp"));
+    public async Task<ulong> NowAsync() => RpcValue.ReadUInt64((await CallRpcAsync("eth_getBlockByNumber", "latest", false)).GetProperty("timestamp"));
 
     /// <summary>Calls any JSON-RPC method on anvil.</summary>
-    public Task<JsonElement> AskAsync(string method, params object[] arguments) => _rpc.InvokeAsync(method, default, arguments);
+    public Task<JsonElement> CallRpcAsync(string method, params object[] arguments) => _rpc.InvokeAsync(method, default, arguments);
 
     private async Task DeployAsync()
     {
@@ -245,7 +245,7 @@ internal sealed class LocalChain : IAsyncDisposable
 }
 
 /// <summary>Local chains shared by the tests of a class, one per chain id. Tests are isolated by using separate accounts.</summary>
-public sealed class AnvilPartner : IAsyncLifetime
+public sealed class AnvilFixture : IAsyncLifetime
 {
     private readonly ConcurrentDictionary<ulong, Lazy<Task<LocalChain>>> _chains = new();
 

@@ -8,7 +8,7 @@ using Hyperspace.Tests.Tasks;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>A peer that offers one tool to third-party MCP clients.</summary>
-public sealed class McpClientsPartner : IAsyncLifetime
+public sealed class McpClientsFixture : IAsyncLifetime
 {
     public const string Folder = "mcp-clients";
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
@@ -17,16 +17,16 @@ public sealed class McpClientsPartner : IAsyncLifetime
 
     internal CountingTool Tool { get; private set; } = null!;
 
-    private string? WhyNot { get; set; }
+    private string? SkipReason { get; set; }
 
     public async Task InitializeAsync()
     {
-        if (!Thorough.IsOn)
+        if (!Thorough.IsEnabled)
         {
             return;
         }
 
-        WhyNot = await NpmFolder.InstallAsync(Folder);
+        SkipReason = await NpmFolder.InstallAsync(Folder);
         await Peer.InitializeAsync();
         Tool = await CountingTool.StartAsync();
         await Peer.CallAsync(
@@ -44,7 +44,7 @@ public sealed class McpClientsPartner : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        if (Thorough.IsOn)
+        if (Thorough.IsEnabled)
         {
             await Peer.DisposeAsync();
             await Tool.DisposeAsync();
@@ -52,9 +52,9 @@ public sealed class McpClientsPartner : IAsyncLifetime
     }
 
     /// <summary>Runs a script from the client folder with node, and returns its exit code and output.</summary>
-    internal async Task<(int ExitCode, string Output)> NodeAsync(string script, params string[] arguments)
+    internal async Task<(int ExitCode, string Output)> RunNodeAsync(string script, params string[] arguments)
     {
-        Skip.If(WhyNot is not null, WhyNot);
+        Skip.If(SkipReason is not null, SkipReason);
         var start = new ProcessStartInfo("node", [script, .. arguments])
         {
             WorkingDirectory = NpmFolder.PathOf(Folder),
@@ -79,7 +79,7 @@ public sealed class McpClientsPartner : IAsyncLifetime
 }
 
 /// <summary>Runs unmodified MCP clients of both protocol generations through the full cycle: find, call, report and recall.</summary>
-public class McpClientsTests(McpClientsPartner partner) : IClassFixture<McpClientsPartner>
+public class McpClientsTests(McpClientsFixture partner) : IClassFixture<McpClientsFixture>
 {
     private static readonly string Program = typeof(PeerProcess).Assembly.Location;
 
@@ -100,7 +100,7 @@ public class McpClientsTests(McpClientsPartner partner) : IClassFixture<McpClien
             ["url"] = new Uri(partner.Peer.Api, "mcp").ToString(),
             ["headers"] = new JsonObject { ["Authorization"] = $"Bearer {partner.Peer.Token}" },
         };
-        var (exitCode, output) = await partner.NodeAsync("clients.mjs", client, server.ToJsonString(), http.ToJsonString(), "count how often it served");
+        var (exitCode, output) = await partner.RunNodeAsync("clients.mjs", client, server.ToJsonString(), http.ToJsonString(), "count how often it served");
         Assert.True(exitCode == 0, output);
         var steps = JsonNode.Parse(output.TrimEnd().Split('\n')[^1])!;
         Assert.Contains("count (free)", steps["found"]!.ToString(), StringComparison.Ordinal);
@@ -117,7 +117,7 @@ public class McpClientsTests(McpClientsPartner partner) : IClassFixture<McpClien
             Task.FromResult<JsonNode?>(task["task"]!.GetValue<string>() is not "wait" and var text ? text.ToUpperInvariant() : null)
         );
         var server = new JsonObject { ["command"] = "dotnet", ["args"] = new JsonArray(Program, "mcp", "--data", partner.Peer.DataDirectory) };
-        var (exitCode, output) = await partner.NodeAsync("tasks.mjs", server.ToJsonString(), "shout");
+        var (exitCode, output) = await partner.RunNodeAsync("tasks.mjs", server.ToJsonString(), "shout");
         Assert.True(exitCode == 0, output);
         Assert.Equal("""{"kind":"task","text":"HELLO","cancelled":"cancelled"}""", output.TrimEnd().Split('\n')[^1]);
     }
@@ -127,12 +127,12 @@ public class McpClientsTests(McpClientsPartner partner) : IClassFixture<McpClien
     {
         string[] server = ["--cli", "dotnet", Program, "mcp", "--data", partner.Peer.DataDirectory];
         const string Inspector = "node_modules/@modelcontextprotocol/inspector/clients/launcher/build/index.js";
-        var (exitCode, output) = await partner.NodeAsync(Inspector, [.. server, "--method", "tools/list"]);
+        var (exitCode, output) = await partner.RunNodeAsync(Inspector, [.. server, "--method", "tools/list"]);
         Assert.True(exitCode == 0, output);
         Assert.Contains("find_tools", output, StringComparison.Ordinal);
 
         // The lessons are stored even though this process called no other tool.
-        (exitCode, output) = await partner.NodeAsync(
+        (exitCode, output) = await partner.RunNodeAsync(
             Inspector,
             [.. server, "--method", "tools/call", "--tool-name", "report_outcome", "--tool-arg", "task_type=inspecting", "score=1", "lessons=[\"Look twice.\"]"]
         );

@@ -7,7 +7,7 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests the bridge against third-party MCP servers and a server that deliberately violates the protocol.</summary>
-public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
+public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
     [SkippableFact]
     public async Task Server_everything_tools_are_listed_and_called_over_stdio()
@@ -178,7 +178,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
         var spec = partner.Node("odd-server.mjs");
         await bridge.RegisterAsync(spec);
         var process = await bridge.ProcessOf(spec);
-        await AskBesideAnotherAsync(bridge, tool, ok, expected);
+        await AssertWithConcurrentCallAsync(bridge, tool, ok, expected);
         Assert.Equal(process, await bridge.ProcessOf(spec));
     }
 
@@ -190,12 +190,12 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
         await using var server = await partner.StartOddAsync(byEvents ? [("EVENTS", "1")] : []);
         await using var bridge = new McpBridge();
         await bridge.RegisterAsync(server.Spec);
-        await AskBesideAnotherAsync(bridge, "big-picture", false, "The response exceeds");
-        await AskBesideAnotherAsync(bridge, "half-pair", true, "half \ufffd and whole \U0001F600");
-        await AskBesideAnotherAsync(bridge, "unknown-block", true, "beside it");
-        await AskBesideAnotherAsync(bridge, "control-character", false, "The response could not be parsed");
-        await AskBesideAnotherAsync(bridge, "deep", false, "The response could not be parsed");
-        await AskBesideAnotherAsync(bridge, "no-result", false, "Invalid result from the MCP server");
+        await AssertWithConcurrentCallAsync(bridge, "big-picture", false, "The response exceeds");
+        await AssertWithConcurrentCallAsync(bridge, "half-pair", true, "half \ufffd and whole \U0001F600");
+        await AssertWithConcurrentCallAsync(bridge, "unknown-block", true, "beside it");
+        await AssertWithConcurrentCallAsync(bridge, "control-character", false, "The response could not be parsed");
+        await AssertWithConcurrentCallAsync(bridge, "deep", false, "The response could not be parsed");
+        await AssertWithConcurrentCallAsync(bridge, "no-result", false, "Invalid result from the MCP server");
     }
 
     [SkippableFact]
@@ -265,7 +265,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
         Assert.Contains("no-such-command-here", refusal.Message, StringComparison.Ordinal);
     }
 
-    private static async Task AskBesideAnotherAsync(McpBridge bridge, string tool, bool ok, string expected)
+    private static async Task AssertWithConcurrentCallAsync(McpBridge bridge, string tool, bool ok, string expected)
     {
         var inFlight = bridge.CallAsync("odd.wait");
         var run = await bridge.CallAsync($"odd.{tool}");

@@ -5,8 +5,8 @@ using Hyperspace.Tests.Libp2p.Switch;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests multicast DNS discovery against js-libp2p 2 and 3 in both directions.</summary>
-[Collection(JsPartnerCollection.Name)]
-public class MdnsInteropTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class MdnsInteropTests(JsLibp2pFixture js)
 {
     [ThoroughTheory]
     [InlineData(2)]

@@ -5,8 +5,8 @@ using Hyperspace.Tests.Host.Net;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Black-box tests of the <c>hyperspace net</c> process against js-libp2p 2 and 3.</summary>
-[Collection(JsPartnerCollection.Name)]
-public class NetInteropTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class NetInteropTests(JsLibp2pFixture js)
 {
     [ThoroughTheory]
     [InlineData(2)]

@@ -27,7 +27,7 @@ internal static class NpmFolder
     public static Task<string?> InstallAsync(string name) => Installed.GetOrAdd(name, static name => new(() => InstallOnceAsync(name))).Value;
 
     /// <summary>Runs a script from the folder with node and returns the JSON that it prints.</summary>
-    public static async Task<JsonNode> SayAsync(string name, string script, params string[] arguments)
+    public static async Task<JsonNode> RunScriptAsync(string name, string script, params string[] arguments)
     {
         var start = new ProcessStartInfo("node", [Path.Combine(PathOf(name), script), .. arguments])
         {
@@ -38,10 +38,10 @@ internal static class NpmFolder
         using var timeout = new CancellationTokenSource(ScriptTimeout);
         try
         {
-            var (said, failed) = (process.StandardOutput.ReadToEndAsync(timeout.Token), process.StandardError.ReadToEndAsync(timeout.Token));
+            var (output, errors) = (process.StandardOutput.ReadToEndAsync(timeout.Token), process.StandardError.ReadToEndAsync(timeout.Token));
             await process.WaitForExitAsync(timeout.Token);
-            Assert.True(process.ExitCode == 0, await failed);
-            return JsonNode.Parse(await said)!;
+            Assert.True(process.ExitCode == 0, await errors);
+            return JsonNode.Parse(await output)!;
         }
         finally
         {

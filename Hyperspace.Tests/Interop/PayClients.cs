@@ -7,13 +7,13 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>Runs unmodified third-party HTTP payment clients on node: mppx, @x402/fetch and x402-fetch.</summary>
 public sealed class PayClients : IAsyncLifetime
 {
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ScriptTimeout = TimeSpan.FromSeconds(60);
     private string? _missing;
 
     public async Task InitializeAsync()
     {
         _missing = await NpmFolder.InstallAsync("pay-clients");
-        if (Thorough.IsOn)
+        if (Thorough.IsEnabled)
         {
             _missing ??= await NpmFolder.InstallAsync("pay-clients-1");
         }
@@ -56,7 +56,7 @@ public sealed class PayClients : IAsyncLifetime
         }
 
         using var process = Process.Start(start)!;
-        using var timeout = new CancellationTokenSource(AnswerTimeout);
+        using var timeout = new CancellationTokenSource(ScriptTimeout);
         await process.StandardInput.WriteAsync(input.AsMemory(), timeout.Token);
         process.StandardInput.Close();
         var error = process.StandardError.ReadToEndAsync(timeout.Token);
@@ -69,7 +69,7 @@ public sealed class PayClients : IAsyncLifetime
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{script} timed out after {AnswerTimeout.TotalSeconds} seconds.");
+            throw new TimeoutException($"{script} timed out after {ScriptTimeout.TotalSeconds} seconds.");
         }
     }
 }

@@ -55,7 +55,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
             var charges = peer.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<ActorKeys.Charges>();
             var key = new PayerKey(answer.GetProperty("payer").GetString() + ":USDC");
             await charges.Ask<ChargeView>(new ChargeCommands.Settle(key), EngineFixture.Timeout);
-            var settle = await Eventually.SeenAsync(
+            var settle = await Eventually.PollAsync(
                 () => charges.Ask<ChargeView>(new ChargeCommands.Get(key), EngineFixture.Timeout),
                 charge => charge.Settled.MicroUnits >= n * 1500
             );
@@ -80,7 +80,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
     [ThoroughFact]
     public async Task Documented_client_code_pays_in_USDC_on_Base_with_default_settings()
     {
-        var (chain, peer) = await StartAsync(8453, chain => chain.PoseAsAsync("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913", "USD Coin"));
+        var (chain, peer) = await StartAsync(8453, chain => chain.ImpersonateTokenAsync("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913", "USD Coin"));
         await BuyAsync(chain, peer, PaymentsPageTests.ClientCode().Take(3), 1500);
     }
 
@@ -153,7 +153,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
         foreach (var (client, code) in clientCode)
         {
             var payer = await chain.WalletAsync(client, price);
-            var said = await clients.RunCodeAsync(
+            var output = await clients.RunCodeAsync(
                 client.StartsWith("x402-fetch 1", StringComparison.Ordinal) ? "pay-clients-1" : "pay-clients",
                 code,
                 new Dictionary<string, string>
@@ -163,13 +163,13 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
                     ["TOKEN"] = Hex.Encode(chain.Options.Token.Address.Span),
                 }
             );
-            Assert.True(said.Contains("lighthouse", StringComparison.Ordinal), $"{client}: {said}");
+            Assert.True(output.Contains("lighthouse", StringComparison.Ordinal), $"{client}: {output}");
             bought++;
             await peer
                 .Services.GetRequiredService<IReadOnlyActorRegistry>()
                 .Get<ActorKeys.Charges>()
                 .Ask<ChargeView>(new ChargeCommands.Settle(new PayerKey($"{Hex.Encode(payer.Address.Span)}:USDC")), EngineFixture.Timeout);
-            await Eventually.SeenAsync(
+            await Eventually.PollAsync(
                 () => chain.TokensOfAsync(peer.Services.GetRequiredService<PeerIdentity>().Wallet.Address),
                 tokens => tokens == bought * price
             );
@@ -202,7 +202,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
             apiPort: 0,
             default
         );
-        await _chain.GiveAsync(_peer.Services.GetRequiredService<PeerIdentity>().Wallet.Address, 0);
+        await _chain.FundAsync(_peer.Services.GetRequiredService<PeerIdentity>().Wallet.Address, 0);
         await RegisterAsync(
             _peer,
             new ToolDefinition(

@@ -32,7 +32,7 @@ internal sealed class PayServerPartner : IAsyncDisposable
     public static async Task<PayServerPartner> StartAsync(string script, LocalChain chain, string package = "mppx")
     {
         var key = Keccak256.Hash(System.Text.Encoding.UTF8.GetBytes(script));
-        await chain.GiveAsync(Secp256k1.Library.GetAddress(key), 0);
+        await chain.FundAsync(Secp256k1.Library.GetAddress(key), 0);
         var recipient = Secp256k1.Library.GetAddress(Keccak256.Hash(key));
         return await StartAsync(
             script,

@@ -19,9 +19,9 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests that a peer pays unmodified third-party servers the exact amount on chain.</summary>
-public sealed class PayServersTests(AnvilPartner anvil) : IClassFixture<AnvilPartner>
+public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFixture>
 {
-    private const ulong Given = 5_000;
+    private const ulong Funds = 5_000;
 
     [ThoroughTheory]
     [InlineData("mppx-server.mjs", "mpp", "mppx")]
@@ -43,17 +43,17 @@ public sealed class PayServersTests(AnvilPartner anvil) : IClassFixture<AnvilPar
         var before = (await chain.TokensOfAsync(payer.Wallet.Address), await chain.TokensOfAsync(server.Recipient));
 
         // The wallet has no tokens, so the payment is rejected and no funds move.
-        var poor = await FetchAsync("poor");
-        Assert.NotEqual(FetchPayment.Paid, (poor as FetchResponse)?.Payment);
-        await chain.GiveAsync(payer.Wallet.Address, Given);
+        var unfunded = await FetchAsync("poor");
+        Assert.NotEqual(FetchPayment.Paid, (unfunded as FetchResponse)?.Payment);
+        await chain.FundAsync(payer.Wallet.Address, Funds);
 
         // The first call is paid. The failed payment still reserves part of the budget, so the rest does not cover a second call.
         var paid = Assert.IsType<FetchResponse>(await FetchAsync("one"));
         Assert.Equal((200, "42", FetchPayment.Paid, wire), (paid.Status, paid.Body, paid.Payment, paid.Receipt!.Wire));
-        var receipt = await chain.AskAsync("eth_getTransactionReceipt", paid.Receipt.Reference!);
+        var receipt = await chain.CallRpcAsync("eth_getTransactionReceipt", paid.Receipt.Reference!);
         Assert.Equal("0x1", receipt.GetProperty("status").GetString());
 
-        Assert.Equal(before.Item1 + Given - 1000, await chain.TokensOfAsync(payer.Wallet.Address));
+        Assert.Equal(before.Item1 + Funds - 1000, await chain.TokensOfAsync(payer.Wallet.Address));
         Assert.Equal(before.Item2 + 1000, await chain.TokensOfAsync(server.Recipient));
         var budget = (await engine.Get<ActorKeys.Sessions>().Ask<SessionView>(new SessionCommands.Get(session.Id), EngineFixture.Timeout)).Budget;
         Assert.Equal((1000UL, 1000UL), (budget.Spent.MicroUnits, budget.Reserved.MicroUnits));
@@ -91,17 +91,17 @@ public sealed class PayServersTests(AnvilPartner anvil) : IClassFixture<AnvilPar
                 apiPort: 0,
                 CancellationToken.None
             );
-            await chain.GiveAsync(IdentityStore.LoadOrCreate(directory.FullName, TimeProvider.System).Wallet.Address, Given);
+            await chain.FundAsync(IdentityStore.LoadOrCreate(directory.FullName, TimeProvider.System).Wallet.Address, Funds);
             var before = await chain.TokensOfAsync(server.Recipient);
 
-            var dear = await Cli.RunAsync(null, "fetch", server.Url.ToString(), "--data", directory.FullName, "--max-price", "0.000999");
-            Assert.Equal(1, dear.ExitCode);
-            Assert.Contains("PAYMENT_REQUIRED", dear.Errors, StringComparison.Ordinal);
+            var tooExpensive = await Cli.RunAsync(null, "fetch", server.Url.ToString(), "--data", directory.FullName, "--max-price", "0.000999");
+            Assert.Equal(1, tooExpensive.ExitCode);
+            Assert.Contains("PAYMENT_REQUIRED", tooExpensive.Errors, StringComparison.Ordinal);
             Assert.Equal(before, await chain.TokensOfAsync(server.Recipient));
 
-            var told = await Cli.RunAsync(null, "fetch", server.Url.ToString(), "--data", directory.FullName, "--max-price", "0.001", "--json");
-            Assert.Equal((0, ""), (told.ExitCode, told.Errors));
-            var result = JsonNode.Parse(told.Output)!;
+            var fetched = await Cli.RunAsync(null, "fetch", server.Url.ToString(), "--data", directory.FullName, "--max-price", "0.001", "--json");
+            Assert.Equal((0, ""), (fetched.ExitCode, fetched.Errors));
+            var result = JsonNode.Parse(fetched.Output)!;
             Assert.Equal(
                 ("42", "paid", "mpp"),
                 (result["body"]!.GetValue<string>(), result["payment"]!.GetValue<string>(), result["receipt"]!["wire"]!.GetValue<string>())

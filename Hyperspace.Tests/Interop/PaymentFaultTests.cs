@@ -23,31 +23,31 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
     public async Task Price_is_paid_exactly_once_after_a_crash_at_any_fault_point(string point)
     {
         var pair = await fixture.Value;
-        await pair.ReviveAsync();
+        await pair.EnsureRunningAsync();
         var isSeller = ChargeFaults.All.Contains(point);
-        var (tokens, books, runs) = (await pair.TokensAsync(), await pair.BooksAsync(), pair.Tool.Served);
+        var (tokens, books, runs) = (await pair.TokensAsync(), await pair.GetSellerLedgerAsync(), pair.Tool.Served);
 
         // Delay settlement if the fault point is in the settlement step. Otherwise the seller settles immediately.
         if (point is ChargeFaults.Settled or ChargeFaults.Failed or ChargeFaults.Retried)
         {
-            await RestartAsync(pair, isSeller, ShopPair.Later);
+            await RestartAsync(pair, isSeller, BuyerSellerPair.SettleAfterDelay);
         }
 
         (isSeller ? pair.Seller : pair.Buyer).CrashAt(point);
         var session = await pair.BeginAsync();
         var clock = Stopwatch.StartNew();
         using var timeout = new CancellationTokenSource(Timeout);
-        var died = (isSeller ? pair.Seller : pair.Buyer).WaitForExitAsync(timeout.Token);
+        var exited = (isSeller ? pair.Seller : pair.Buyer).WaitForExitAsync(timeout.Token);
         var first = await pair.FetchAsync(session, point);
         if (point is ChargeFaults.Failed or ChargeFaults.Retried)
         {
-            await FailToSettleAsync(pair, point, died);
+            await FailToSettleAsync(pair, point, exited);
         }
         else
         {
             // Exit code 128 + SIGKILL shows that the injected fault ended the process.
-            Assert.Equal(137, await died);
-            await RestartAsync(pair, isSeller, ShopPair.AtOnce);
+            Assert.Equal(137, await exited);
+            await RestartAsync(pair, isSeller, BuyerSellerPair.SettleImmediately);
         }
 
         var last = "";
@@ -56,7 +56,7 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
         );
         await pair.UntilAsync("the price is settled on chain and in the seller's ledger, and no budget is reserved", async () =>
             await pair.TokensAsync() != tokens
-            && await pair.BooksAsync() is (var earned, 0)
+            && await pair.GetSellerLedgerAsync() is (var earned, 0)
             && earned != books.Earned
             && await pair.BudgetAsync(session) is (_, 0)
         );
@@ -68,9 +68,9 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
         );
 
         Assert.Equal(Expected(point), (last, pair.Tool.Served - runs));
-        Assert.Equal((ShopPair.Price, 0m), await pair.BudgetAsync(session));
+        Assert.Equal((BuyerSellerPair.Price, 0m), await pair.BudgetAsync(session));
         Assert.Equal((tokens.Buyer - PriceUnits, tokens.Seller + PriceUnits), await pair.TokensAsync());
-        Assert.Equal((books.Earned + ShopPair.Price, 0m), await pair.BooksAsync());
+        Assert.Equal((books.Earned + BuyerSellerPair.Price, 0m), await pair.GetSellerLedgerAsync());
         foreach (var peer in (ChildPeer[])[pair.Buyer, pair.Seller])
         {
             var audit = (await peer.Api.CallAsync("ledger.audit"))!;
@@ -86,25 +86,25 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
     public async Task Refund_survives_a_seller_crash_before_the_response_is_sent()
     {
         var pair = await fixture.Value;
-        await pair.ReviveAsync();
-        var (tokens, books, session) = (await pair.TokensAsync(), await pair.BooksAsync(), await pair.BeginAsync());
+        await pair.EnsureRunningAsync();
+        var (tokens, books, session) = (await pair.TokensAsync(), await pair.GetSellerLedgerAsync(), await pair.BeginAsync());
         pair.Seller.CrashAt(ChargeFaults.Refunded);
         using var timeout = new CancellationTokenSource(Timeout);
-        var died = pair.Seller.WaitForExitAsync(timeout.Token);
+        var exited = pair.Seller.WaitForExitAsync(timeout.Token);
         pair.Tool.Break(true);
         Assert.StartsWith("PAYMENT_PENDING", await pair.FetchAsync(session, "given-back"), StringComparison.Ordinal);
-        Assert.Equal(137, await died);
+        Assert.Equal(137, await exited);
         pair.Tool.Break(false);
 
-        await RestartAsync(pair, isSeller: true, ShopPair.AtOnce);
+        await RestartAsync(pair, isSeller: true, BuyerSellerPair.SettleImmediately);
         Assert.Equal("402 refused", await pair.FetchAsync(session, "given-back"));
         Assert.Equal("200 paid", await pair.FetchAsync(session, "given-back"));
         await pair.UntilAsync("the price is settled once", async () =>
-            await pair.TokensAsync() != tokens && await pair.BooksAsync() is (var earned, 0) && earned != books.Earned
+            await pair.TokensAsync() != tokens && await pair.GetSellerLedgerAsync() is (var earned, 0) && earned != books.Earned
         );
         Assert.Equal((tokens.Buyer - PriceUnits, tokens.Seller + PriceUnits), await pair.TokensAsync());
-        Assert.Equal((books.Earned + ShopPair.Price, 0m), await pair.BooksAsync());
-        Assert.Equal((ShopPair.Price, ShopPair.Price), await pair.BudgetAsync(session));
+        Assert.Equal((books.Earned + BuyerSellerPair.Price, 0m), await pair.GetSellerLedgerAsync());
+        Assert.Equal((BuyerSellerPair.Price, BuyerSellerPair.Price), await pair.BudgetAsync(session));
         foreach (var peer in (ChildPeer[])[pair.Buyer, pair.Seller])
         {
             var audit = (await peer.Api.CallAsync("ledger.audit"))!;
@@ -128,15 +128,15 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
     /// Makes settlement fail on chain by moving the buyer's tokens away, then funds the buyer again. The buyer's next request makes the seller settle the
     /// outstanding debt before it serves the buyer again.
     /// </summary>
-    private static async Task FailToSettleAsync(ShopPair pair, string point, Task<int> died)
+    private static async Task FailToSettleAsync(BuyerSellerPair pair, string point, Task<int> exited)
     {
-        var taken = await pair.TakeTokensAsync();
+        var taken = await pair.DrainBuyerAsync();
         var another = await pair.BeginAsync();
         if (point == ChargeFaults.Failed)
         {
-            Assert.Equal(137, await died);
-            await RestartAsync(pair, isSeller: true, ShopPair.AtOnce);
-            await pair.GiveTokensAsync(taken);
+            Assert.Equal(137, await exited);
+            await RestartAsync(pair, isSeller: true, BuyerSellerPair.SettleImmediately);
+            await pair.FundBuyerAsync(taken);
             Assert.Equal("402 refused", await pair.FetchAsync(another, "after-" + point));
         }
         else
@@ -144,14 +144,14 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
             await pair.UntilAsync("the seller logs the failed settlement", async () =>
                 (await File.ReadAllTextAsync(pair.Seller.LogFile)).Contains("the amount is now owed", StringComparison.Ordinal)
             );
-            await pair.GiveTokensAsync(taken);
+            await pair.FundBuyerAsync(taken);
             await pair.FetchAsync(another, "after-" + point);
-            Assert.Equal(137, await died);
-            await RestartAsync(pair, isSeller: true, ShopPair.AtOnce);
+            Assert.Equal(137, await exited);
+            await RestartAsync(pair, isSeller: true, BuyerSellerPair.SettleImmediately);
         }
     }
 
-    private static async Task RestartAsync(ShopPair pair, bool isSeller, IReadOnlyList<string> settling)
+    private static async Task RestartAsync(BuyerSellerPair pair, bool isSeller, IReadOnlyList<string> settling)
     {
         if (isSeller)
         {
@@ -171,9 +171,9 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
     /// </summary>
     public sealed class Pair : IAsyncLifetime
     {
-        private readonly Lazy<Task<ShopPair>> _value = new(ShopPair.StartAsync);
+        private readonly Lazy<Task<BuyerSellerPair>> _value = new(BuyerSellerPair.StartAsync);
 
-        internal Task<ShopPair> Value => _value.Value;
+        internal Task<BuyerSellerPair> Value => _value.Value;
 
         public Task InitializeAsync() => Task.CompletedTask;
 

@@ -4,8 +4,8 @@ using Hyperspace.Tests.Libp2p.Switch;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests the perf protocol against js-libp2p 2 and 3, with each side as client and as server. The client counts the bytes that it receives.</summary>
-[Collection(JsPartnerCollection.Name)]
-public class PerfInteropTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class PerfInteropTests(JsLibp2pFixture js)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);
 

@@ -7,11 +7,11 @@ using Hyperspace.Tests.Libp2p.Switch;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests Circuit Relay v2 against js-libp2p 2 and 3, mixing the implementations in the roles of relay, listener and dialer.</summary>
-[Collection(JsPartnerCollection.Name)]
-public class RelayInteropTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class RelayInteropTests(JsLibp2pFixture js)
 {
     /// <summary>Options for a js-libp2p peer that is reachable only through a relay. With a listen address, the peers would connect directly.</summary>
-    private static readonly object Hidden = new { relays = true, listen = Array.Empty<string>() };
+    private static readonly object RelayOnly = new { relays = true, listen = Array.Empty<string>() };
 
     [ThoroughTheory]
     [InlineData(2)]
@@ -39,7 +39,7 @@ public class RelayInteropTests(JsPartner js)
         var (relay, service) = await RelayPeer.StartRelayAsync();
         await using var _ = relay;
         await using var target = await ListeningAtAsync(line, relay.Address);
-        await using var dialer = await js.StartAsync(line, Hidden);
+        await using var dialer = await js.StartAsync(line, RelayOnly);
         Assert.Equal(1, service.ReservationCount);
         Assert.Equal(target.PeerId, await dialer.DialAsync(RelayPeer.Through(relay.Address, target.PeerId)));
         var data = Bytes(10_000);
@@ -74,7 +74,7 @@ public class RelayInteropTests(JsPartner js)
         await using var relay = await RelayAsync(line, jsRelay);
         await using var us = await RelayPeer.StartAsync();
         var address = await us.ListenAtAsync(relay.Address);
-        await using var dialer = await js.StartAsync(line, Hidden);
+        await using var dialer = await js.StartAsync(line, RelayOnly);
         Assert.Equal(us.PeerId, await dialer.DialAsync(address));
         await ExchangeAsync(us, dialer);
     }
@@ -84,10 +84,10 @@ public class RelayInteropTests(JsPartner js)
     [InlineData(3)]
     public async Task Both_js_versions_and_a_dotnet_peer_connect_through_an_unlimited_dotnet_relay(int line)
     {
-        var (relay, _) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = default });
+        var (relay, _) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = default });
         await using var __ = relay;
         await using var target = await ListeningAtAsync(line, relay.Address);
-        await using var dialer = await js.StartAsync(line == 2 ? 3 : 2, Hidden);
+        await using var dialer = await js.StartAsync(line == 2 ? 3 : 2, RelayOnly);
         await using var us = await RelayPeer.StartAsync();
         await dialer.DialAsync(RelayPeer.Through(relay.Address, target.PeerId));
         await us.Switch.DialAsync(RelayPeer.Through(relay.Address, target.PeerId));
@@ -117,10 +117,10 @@ public class RelayInteropTests(JsPartner js)
     [InlineData(3)]
     public async Task Dotnet_relay_byte_limit_closes_a_circuit_between_js_peers(int line)
     {
-        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = new RelayLimit(TimeSpan.FromMinutes(2), 65_536) });
+        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(TimeSpan.FromMinutes(2), 65_536) });
         await using var _ = relay;
         await using var target = await ListeningAtAsync(line, relay.Address);
-        await using var dialer = await js.StartAsync(line, Hidden);
+        await using var dialer = await js.StartAsync(line, RelayOnly);
         await dialer.DialAsync(RelayPeer.Through(relay.Address, target.PeerId));
         Assert.Equal(10_000, (await dialer.EchoAsync(target.PeerId, Bytes(10_000))).Length);
         Assert.NotEqual(100_000, await EchoedAsync(dialer, target.PeerId, Bytes(100_000)));
@@ -148,10 +148,10 @@ public class RelayInteropTests(JsPartner js)
     [InlineData(3)]
     public async Task Dotnet_relay_time_limit_closes_a_circuit_between_js_peers(int line)
     {
-        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = new RelayLimit(TimeSpan.FromSeconds(2), 0) });
+        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(TimeSpan.FromSeconds(2), 0) });
         await using var _ = relay;
         await using var target = await ListeningAtAsync(line, relay.Address);
-        await using var dialer = await js.StartAsync(line, Hidden);
+        await using var dialer = await js.StartAsync(line, RelayOnly);
         await dialer.DialAsync(RelayPeer.Through(relay.Address, target.PeerId));
         await Eventually.TrueAsync(async () =>
             service.CircuitCount == 0 && !await IsConnectedAsync(dialer, target.PeerId) && !await IsConnectedAsync(target, dialer.PeerId)

@@ -3,8 +3,8 @@ using Hyperspace.Tests.Libp2p.Switch;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests simultaneous dials between this implementation and js-libp2p 2 and 3.</summary>
-[Collection(JsPartnerCollection.Name)]
-public class SimultaneousDialInteropTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class SimultaneousDialInteropTests(JsLibp2pFixture js)
 {
     private const int Rounds = 20;
 
@@ -19,7 +19,7 @@ public class SimultaneousDialInteropTests(JsPartner js)
         for (var round = 1; round <= Rounds; round++)
         {
             await Task.WhenAll(us.Switch.DialAsync(peer.Addresses[0]), peer.DialAsync(us.Address));
-            await us.UntilNewsAsync(news => news.Count(n => n == $"identified {peer.PeerId}") == round);
+            await us.UntilEventsAsync(news => news.Count(n => n == $"identified {peer.PeerId}") == round);
             Assert.Equal([peer.PeerId], us.Switch.ConnectedPeers);
             Assert.Equal([us.PeerId.ToString()], JsPeer.Strings(await peer.CallAsync("peers"), "peers"));
             crossed += us.Switch.GetConnections(peer.PeerId).Count > 1 ? 1 : 0;
@@ -31,7 +31,7 @@ public class SimultaneousDialInteropTests(JsPartner js)
             Assert.Equal(data, await peer.EchoAsync(us.PeerId, data));
 
             await us.Switch.DisconnectAsync(peer.PeerId);
-            await us.UntilNewsAsync(news => news.Count(n => n == $"disconnected {peer.PeerId}") == round);
+            await us.UntilEventsAsync(news => news.Count(n => n == $"disconnected {peer.PeerId}") == round);
             await Eventually.TrueAsync(async () => JsPeer.Strings(await peer.CallAsync("peers"), "peers").Count == 0);
         }
 

@@ -29,21 +29,21 @@ public class StripeServerTests
     {
         await using var server = await PayServerPartner.StartStripeAsync(key);
         await using var engine = await StartAsync(server, key, "pm_card_visa");
-        var dear = Assert.IsType<Refusal>(await FetchAsync(engine, server, "dear", maxPrice: Price - 1));
-        Assert.Contains("The price is 0.5 USDC, which exceeds the maximum", dear.Message, StringComparison.Ordinal);
+        var tooExpensive = Assert.IsType<Refusal>(await FetchAsync(engine, server, "dear", maxPrice: Price - 1));
+        Assert.Contains("The price is 0.5 USDC, which exceeds the maximum", tooExpensive.Message, StringComparison.Ordinal);
         Assert.Contains("'EUR'", Assert.IsType<Refusal>(await FetchAsync(engine, server, "euro", "/euro")).Message, StringComparison.Ordinal);
-        await CountsAreAsync(server, tokens: 0, charges: 0);
+        await AssertCountsAsync(server, tokens: 0, charges: 0);
 
         var paid = Assert.IsType<FetchResponse>(await FetchAsync(engine, server, "paid"));
         Assert.Equal((200, "42", FetchPayment.Paid, "pi_1"), (paid.Status, paid.Body, paid.Payment, paid.Receipt!.Reference));
-        await BudgetIsAsync(engine, spent: Price, reserved: 0);
+        await AssertBudgetAsync(engine, spent: Price, reserved: 0);
 
         // The server does not serve the same charge twice, and Stripe reports the charge as paid.
         Assert.Equal(ErrorCodes.PaymentPending, Assert.IsType<Refusal>(await FetchAsync(engine, server, "lost", "/lost")).Code);
-        await BudgetIsAsync(engine, spent: Price, reserved: Price);
+        await AssertBudgetAsync(engine, spent: Price, reserved: Price);
         Assert.Equal(ErrorCodes.AlreadyServed, Assert.IsType<Refusal>(await FetchAsync(engine, server, "lost", "/lost")).Code);
-        await BudgetIsAsync(engine, spent: 2 * Price, reserved: 0);
-        await CountsAreAsync(server, tokens: 2, charges: 2);
+        await AssertBudgetAsync(engine, spent: 2 * Price, reserved: 0);
+        await AssertCountsAsync(server, tokens: 2, charges: 2);
     }
 
     [ThoroughFact]
@@ -54,8 +54,8 @@ public class StripeServerTests
         var declined = Assert.IsType<FetchResponse>(await FetchAsync(engine, server, "declined"));
         Assert.Equal((402, FetchPayment.Refused), (declined.Status, declined.Payment));
         Assert.Contains("Your card was declined.", declined.Body, StringComparison.Ordinal);
-        await BudgetIsAsync(engine, spent: 0, reserved: 0);
-        await CountsAreAsync(server, tokens: 1, charges: 0, declined: 1, revoked: 1);
+        await AssertBudgetAsync(engine, spent: 0, reserved: 0);
+        await AssertCountsAsync(server, tokens: 1, charges: 0, declined: 1, revoked: 1);
     }
 
     private static async Task<EngineFixture> StartAsync(PayServerPartner server, string key, string card)
@@ -88,13 +88,13 @@ public class StripeServerTests
                 TimeSpan.FromSeconds(60)
             );
 
-    private static async Task BudgetIsAsync(EngineFixture engine, ulong spent, ulong reserved)
+    private static async Task AssertBudgetAsync(EngineFixture engine, ulong spent, ulong reserved)
     {
         var budget = (await engine.Get<ActorKeys.Sessions>().Ask<SessionView>(new SessionCommands.Get(Session), EngineFixture.Timeout)).Budget;
         Assert.Equal((spent, reserved), (budget.Spent.MicroUnits, budget.Reserved.MicroUnits));
     }
 
-    private static async Task CountsAreAsync(PayServerPartner server, int tokens, int charges, int declined = 0, int revoked = 0)
+    private static async Task AssertCountsAsync(PayServerPartner server, int tokens, int charges, int declined = 0, int revoked = 0)
     {
         using var http = new HttpClient();
         var counts = JsonSerializer.Deserialize<Dictionary<string, int>>(await http.GetStringAsync(new Uri(server.Url, "/counts")))!;

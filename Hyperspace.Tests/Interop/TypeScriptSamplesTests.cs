@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Interop;
 /// sample lacks and appends a statement that prints the values to assert.
 /// </summary>
 [Collection(SdkCollection.Name)]
-public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork network, AnvilPartner anvil) : IClassFixture<AnvilPartner>
+public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork network, AnvilFixture anvil) : IClassFixture<AnvilFixture>
 {
     private const string Client = "import { Hyperspace } from '@hyperspace/sdk'\nconst hyperspace = new Hyperspace()\n";
     private const string Session = "const session = await hyperspace.state.begin({ budget: { max: 1 } })\n";
@@ -29,8 +29,8 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     [SkippableFact]
     public async Task Discover_run_learn_gossip_sample_runs_and_records_a_trajectory()
     {
-        var said = await SayAsync(First, "[result.ok, result.score, session.status, session.trace.length]");
-        Assert.Equal("""[true,1,"ended",1]""", said.ToJsonString());
+        var value = await EvaluateAsync(First, "[result.ok, result.score, session.status, session.trace.length]");
+        Assert.Equal("""[true,1,"ended",1]""", value.ToJsonString());
         var runs = await network.Agent.Api.CallAsync("selfImproving.query", new JsonObject { ["taskType"] = "web-research" });
         Assert.Equal((0.95, 1), (runs![0]!["reward"]!.GetValue<double>(), runs[0]!["steps"]!.AsArray().Count));
     }
@@ -39,27 +39,27 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     public async Task Readme_sample_runs()
     {
         var readme = await File.ReadAllTextAsync(Path.Combine(TypeScriptSdk.Source, "..", "..", "README.md"));
-        Assert.Equal("[true]", (await SayAsync(readme.Split("```ts\n")[1].Split("```")[0], "[result.ok]")).ToJsonString());
+        Assert.Equal("[true]", (await EvaluateAsync(readme.Split("```ts\n")[1].Split("```")[0], "[result.ok]")).ToJsonString());
     }
 
     [SkippableFact]
     public async Task State_sample_begins_checks_and_ends_a_session_with_its_result()
     {
-        var said = await SayAsync($"{Client}const data = {{ trend: 'bullish' }}\n{State}", "[check.allowed, session.status, session.result, session.agentId]");
-        Assert.Equal("""[true,"ended",{"trend":"bullish"},"analyst-v3"]""", said.ToJsonString());
+        var value = await EvaluateAsync($"{Client}const data = {{ trend: 'bullish' }}\n{State}", "[check.allowed, session.status, session.result, session.agentId]");
+        Assert.Equal("""[true,"ended",{"trend":"bullish"},"analyst-v3"]""", value.ToJsonString());
     }
 
     [SkippableFact]
     public async Task Tool_sample_discovers_and_runs_a_tool_and_stores_the_result_in_memory()
     {
-        var said = await SayAsync($"{Client}{Session}{Tool}", "(await hyperspace.memory.recall({ query: 'the trend of the markets' }))[0].content");
-        Assert.Equal("Market analysis: bullish trend", said.GetValue<string>());
+        var value = await EvaluateAsync($"{Client}{Session}{Tool}", "(await hyperspace.memory.recall({ query: 'the trend of the markets' }))[0].content");
+        Assert.Equal("Market analysis: bullish trend", value.GetValue<string>());
     }
 
     [SkippableFact]
     public async Task Learning_sample_records_a_trajectory_and_reflects_on_it()
     {
-        var said = await SayAsync(
+        var value = await EvaluateAsync(
             $$"""
             {{Client}}
             const task = 'Market research'
@@ -70,18 +70,18 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
             """,
             "(await hyperspace.selfImproving.query({ taskType: 'market-analysis' }))[0].reward"
         );
-        Assert.Equal("0.92", said.ToJsonString());
+        Assert.Equal("0.92", value.ToJsonString());
     }
 
     [ThoroughFact]
     public async Task Payments_sample_pays_a_server_per_response_and_a_peer_per_token()
     {
-        sdk.MustBeThere();
+        sdk.SkipIfUnavailable();
         var chain = await anvil.ChainAsync(808080);
         await using var server = await PayServerPartner.StartAsync("mppx-server.mjs", chain);
-        await network.UseAsync(chain, 5_000);
+        await network.RestartWithChainAsync(chain, 5_000);
         var before = await chain.TokensOfAsync(server.Recipient);
-        var said = await SayAsync(
+        var value = await EvaluateAsync(
             $$"""
             {{Client}}
             const wallet = (await hyperspace.node.info()).walletAddress
@@ -91,15 +91,15 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
             """,
             "[res.status, await res.text(), res.payment, channel.phase, channel.refunded >= 4.994 && channel.refunded < 5]"
         );
-        Assert.Equal("""[200,"42","paid","closed",true]""", said.ToJsonString());
+        Assert.Equal("""[200,"42","paid","closed",true]""", value.ToJsonString());
         Assert.Equal(before + 1000, await chain.TokensOfAsync(server.Recipient));
     }
 
     [SkippableFact]
     public async Task Matrix_sample_finds_capabilities_for_a_task_and_votes()
     {
-        var said = await SayAsync($"{Client}{Matrix}", "results.map(result => result.name).sort()");
-        Assert.Equal("""["helm-deploy","kubernetes-deployment-patterns","monitoring-setup"]""", said.ToJsonString());
+        var value = await EvaluateAsync($"{Client}{Matrix}", "results.map(result => result.name).sort()");
+        Assert.Equal("""["helm-deploy","kubernetes-deployment-patterns","monitoring-setup"]""", value.ToJsonString());
     }
 
     [SkippableFact]
@@ -110,32 +110,32 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
         Skip.If(missing is not null, missing);
         var server = Path.Combine(network.WorkingDirectory, "path", "to", "server");
         Directory.CreateDirectory(Path.GetDirectoryName(server)!);
-        await File.WriteAllTextAsync(server, $"#!/bin/sh\nexec node '{Path.Combine(McpPartner.Folder, "files-server.mjs")}'\n");
+        await File.WriteAllTextAsync(server, $"#!/bin/sh\nexec node '{Path.Combine(McpServersFixture.Folder, "files-server.mjs")}'\n");
         if (!OperatingSystem.IsWindows())
         {
             File.SetUnixFileMode(server, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         }
 
-        var said = await SayAsync($"{Client}{Mcp}", "(await hyperspace.tool.list()).map(tool => tool.name).sort()");
-        Assert.Equal("""["files.read_file","files.search"]""", said.ToJsonString());
+        var value = await EvaluateAsync($"{Client}{Mcp}", "(await hyperspace.tool.list()).map(tool => tool.name).sort()");
+        Assert.Equal("""["files.read_file","files.search"]""", value.ToJsonString());
     }
 
     [SkippableFact]
     public async Task A2A_sample_announces_an_agent()
     {
-        var said = await SayAsync($"{Client}{A2A}", "(await hyperspace.matrix.search('research')).filter(hit => hit.type === 'agent').map(hit => hit.name)");
-        Assert.Equal("""["researcher"]""", said.ToJsonString());
+        var value = await EvaluateAsync($"{Client}{A2A}", "(await hyperspace.matrix.search('research')).filter(hit => hit.type === 'agent').map(hit => hit.name)");
+        Assert.Equal("""["researcher"]""", value.ToJsonString());
     }
 
     [ThoroughFact]
     public async Task MPP_sample_settles_the_outstanding_payment_of_a_session()
     {
-        sdk.MustBeThere();
+        sdk.SkipIfUnavailable();
         var chain = await anvil.ChainAsync(808080);
         await using var server = await PayServerPartner.StartAsync("mppx-server.mjs", chain);
-        await network.UseAsync(chain, 5_000);
+        await network.RestartWithChainAsync(chain, 5_000);
         var before = await chain.TokensOfAsync(server.Recipient);
-        var said = await SayAsync(
+        var value = await EvaluateAsync(
             $$"""
             {{Client}}{{Session}}
             const call = (params) => hyperspace.call('micropayments.fetch', { sessionId: session.id, url: '{{server.Url}}', ...params })
@@ -146,14 +146,14 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
             """,
             "[dear, again, elsewhere.body, (await hyperspace.state.get({ sessionId: session.id })).budget.spent]"
         );
-        Assert.Equal("""["PAYMENT_REQUIRED","NOT_FOUND","42",0.002]""", said.ToJsonString());
+        Assert.Equal("""["PAYMENT_REQUIRED","NOT_FOUND","42",0.002]""", value.ToJsonString());
         Assert.Equal(before + 2000, await chain.TokensOfAsync(server.Recipient));
     }
 
     [SkippableFact]
     public async Task All_samples_pass_type_checking()
     {
-        sdk.MustBeThere();
+        sdk.SkipIfUnavailable();
         string[] samples =
         [
             First,
@@ -169,5 +169,5 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
         await sdk.CompileAsync(samples);
     }
 
-    private Task<JsonNode> SayAsync(string program, string expression) => sdk.RunAsync($"{program}\nconsole.log(JSON.stringify({expression}))\n", network.Data);
+    private Task<JsonNode> EvaluateAsync(string program, string expression) => sdk.RunAsync($"{program}\nconsole.log(JSON.stringify({expression}))\n", network.Data);
 }

@@ -24,7 +24,7 @@ public sealed class TypeScriptSdk : IAsyncLifetime
         if (_missing is null)
         {
             await File.WriteAllTextAsync(Path.Combine(Folder, "package.json"), """{ "private": true, "type": "module" }""");
-            Good(await RunAsync(Folder, null, "npm", "install", "--offline", "--no-audit", "--no-fund", await Packed.Value));
+            AssertSuccess(await RunAsync(Folder, null, "npm", "install", "--offline", "--no-audit", "--no-fund", await Packed.Value));
         }
     }
 
@@ -35,7 +35,7 @@ public sealed class TypeScriptSdk : IAsyncLifetime
     }
 
     /// <summary>Skips the test if Node.js or the npm packages are unavailable.</summary>
-    public void MustBeThere() => Skip.If(_missing is not null, _missing);
+    public void SkipIfUnavailable() => Skip.If(_missing is not null, _missing);
 
     /// <summary>
     /// Runs a module against the peer in a data directory and returns the last output line as JSON. If the module throws, returns
@@ -43,7 +43,7 @@ public sealed class TypeScriptSdk : IAsyncLifetime
     /// </summary>
     internal async Task<JsonNode> RunAsync(string module, string data)
     {
-        MustBeThere();
+        SkipIfUnavailable();
         var name = Guid.NewGuid().ToString("N");
         await File.WriteAllTextAsync(Path.Combine(Folder, $"{name}.mjs"), module);
         await File.WriteAllTextAsync(
@@ -52,14 +52,14 @@ public sealed class TypeScriptSdk : IAsyncLifetime
             try { await import('./{{name}}.mjs') } catch (error) { console.log(JSON.stringify({ code: error.code, message: error.message })) }
             """
         );
-        var output = Good(await RunAsync(Folder, data, "node", $"run-{name}.mjs"));
+        var output = AssertSuccess(await RunAsync(Folder, data, "node", $"run-{name}.mjs"));
         return JsonNode.Parse(output.Trim().Split('\n')[^1])!;
     }
 
     /// <summary>Compiles TypeScript modules in strict mode and returns JavaScript that runs on Node.js 20.</summary>
     internal async Task<IReadOnlyList<string>> CompileAsync(params string[] modules)
     {
-        MustBeThere();
+        SkipIfUnavailable();
         List<string> names = [.. modules.Select(_ => Guid.NewGuid().ToString("N"))];
         for (var i = 0; i < modules.Length; i++)
         {
@@ -69,12 +69,12 @@ public sealed class TypeScriptSdk : IAsyncLifetime
         var packages = Path.Combine(Source, "node_modules");
         string[] options = [.. "--strict --target es2022 --lib es2022,esnext.disposable --module nodenext --types node --typeRoots".Split(' ')];
         string[] compiler = [Path.Combine(packages, "typescript", "bin", "tsc"), .. options, Path.Combine(packages, "@types")];
-        Good(await RunAsync(Folder, null, "node", [.. compiler, .. names.Select(name => $"{name}.mts")]));
+        AssertSuccess(await RunAsync(Folder, null, "node", [.. compiler, .. names.Select(name => $"{name}.mts")]));
         return await Task.WhenAll(names.Select(name => File.ReadAllTextAsync(Path.Combine(Folder, $"{name}.mjs"))));
     }
 
     /// <summary>Asserts that a process exited with code 0 and returns its standard output. The failure message includes all output.</summary>
-    internal static string Good((int ExitCode, string Output, string Errors) run)
+    internal static string AssertSuccess((int ExitCode, string Output, string Errors) run)
     {
         Assert.True(run.ExitCode == 0, $"The process exited with code {run.ExitCode}: {run.Output}{run.Errors}");
         return run.Output;
@@ -115,7 +115,7 @@ public sealed class TypeScriptSdk : IAsyncLifetime
     {
         var folder = Directory.CreateTempSubdirectory("hyperspace-sdk-package-").FullName;
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Directory.Delete(folder, recursive: true);
-        Good(await RunAsync(Source, null, "npm", "pack", "--pack-destination", folder));
+        AssertSuccess(await RunAsync(Source, null, "npm", "pack", "--pack-destination", folder));
         return Directory.GetFiles(folder, "*.tgz").Single();
     }
 }

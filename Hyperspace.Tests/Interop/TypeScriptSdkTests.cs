@@ -11,9 +11,9 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
     [ThoroughFact]
     public async Task Generated_types_match_the_contract_and_the_SDK_tests_pass()
     {
-        sdk.MustBeThere();
-        TypeScriptSdk.Good(await TypeScriptSdk.RunAsync(TypeScriptSdk.Source, null, "node", "generate.mjs", "--check"));
-        TypeScriptSdk.Good(await TypeScriptSdk.RunAsync(TypeScriptSdk.Source, null, "node", "--test", "test/"));
+        sdk.SkipIfUnavailable();
+        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(TypeScriptSdk.Source, null, "node", "generate.mjs", "--check"));
+        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(TypeScriptSdk.Source, null, "node", "--test", "test/"));
     }
 
     [SkippableFact]
@@ -35,7 +35,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
                 }
             )
         )!["toolId"]!.GetValue<string>();
-        var said = await sdk.RunAsync(
+        var value = await sdk.RunAsync(
             $$"""
             import { Hyperspace } from '@hyperspace/sdk'
             const hyperspace = new Hyperspace()
@@ -52,9 +52,9 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
             """,
             network.Data
         );
-        Assert.StartsWith("""[200,"t199",0.000003,"tool",""", said.ToJsonString(), StringComparison.Ordinal);
-        var budget = await Eventually.SeenAsync(
-            async () => (await network.Agent.Api.CallAsync("state.get", new JsonObject { ["sessionId"] = said[4]!.DeepClone() }))!["budget"]!,
+        Assert.StartsWith("""[200,"t199",0.000003,"tool",""", value.ToJsonString(), StringComparison.Ordinal);
+        var budget = await Eventually.PollAsync(
+            async () => (await network.Agent.Api.CallAsync("state.get", new JsonObject { ["sessionId"] = value[4]!.DeepClone() }))!["budget"]!,
             now => now["reserved"]!.GetValue<decimal>() == 0,
             what: "the abandoned stream has ended"
         );
@@ -75,7 +75,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
             """,
             network.Data
         );
-        await Eventually.SeenAsync(
+        await Eventually.PollAsync(
             async () =>
             {
                 await network.Provider.Api.CallAsync("gossip.publish", new JsonObject { ["topic"] = "tests/sdk", ["data"] = "aGVsbG8=" });
@@ -90,7 +90,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
     [ThoroughFact]
     public async Task Autostart_starts_one_peer_and_stops_it_when_the_client_is_disposed()
     {
-        sdk.MustBeThere();
+        sdk.SkipIfUnavailable();
         var data = Directory.CreateTempSubdirectory("hyperspace-autostart-");
         try
         {

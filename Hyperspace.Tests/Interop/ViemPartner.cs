@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>Runs viem on Node.js as an independent implementation of keccak256, secp256k1 and EIP-712 for cross-checking signatures.</summary>
 public sealed class ViemPartner : IAsyncLifetime
 {
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
     private string? _missing;
 
     public async Task InitializeAsync() => _missing = await NpmFolder.InstallAsync("viem");
@@ -26,7 +26,7 @@ public sealed class ViemPartner : IAsyncLifetime
                 RedirectStandardError = true,
             }
         )!;
-        using var timeout = new CancellationTokenSource(AnswerTimeout);
+        using var timeout = new CancellationTokenSource(ResponseTimeout);
         await process.StandardInput.WriteAsync(JsonSerializer.Serialize(request).AsMemory(), timeout.Token);
         process.StandardInput.Close();
         var error = process.StandardError.ReadToEndAsync(timeout.Token);
@@ -41,7 +41,7 @@ public sealed class ViemPartner : IAsyncLifetime
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"The viem script did not respond within {AnswerTimeout.TotalSeconds} seconds.");
+            throw new TimeoutException($"The viem script did not respond within {ResponseTimeout.TotalSeconds} seconds.");
         }
     }
 }

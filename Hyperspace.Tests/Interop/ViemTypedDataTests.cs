@@ -11,7 +11,7 @@ namespace Hyperspace.Tests.Interop;
 public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPartner>, IDisposable
 {
     private const int Rows = 200;
-    private static readonly JsonSerializerOptions Deeply = new() { MaxDepth = 1000 };
+    private static readonly JsonSerializerOptions DeepJsonOptions = new() { MaxDepth = 1000 };
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-typed-");
 
     public void Dispose() => _directory.Delete(recursive: true);
@@ -28,7 +28,7 @@ public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPar
                     """{"v":"a","kids":[{"v":"b","kids":[]},{"v":"c","kids":[{"v":"d","kids":[]}]}]}"""
                 ),
                 Row("""{"Node":[{"name":"v","type":"string"},{"name":"kids","type":"Node[]"}]}""", "Node", Deep(100)),
-                .. Enumerable.Range(0, Rows).Select(_ => new Family(random).Row()),
+                .. Enumerable.Range(0, Rows).Select(_ => new RandomStructTypes(random).Row()),
             ];
         var privateKey = Hex.Encode(Keccak256.Hash("cow"u8));
         var answer = await viem.AskAsync(
@@ -36,7 +36,7 @@ public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPar
             {
                 operation = "typed",
                 privateKey,
-                rows = $"[{string.Join(',', rows.Select(row => row.ToJsonString(Deeply)))}]",
+                rows = $"[{string.Join(',', rows.Select(row => row.ToJsonString(DeepJsonOptions)))}]",
             }
         );
         foreach (var (row, theirs) in rows.Zip(answer.GetProperty("rows").EnumerateArray()))
@@ -49,9 +49,9 @@ public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPar
 
         var tooDeep = Row("""{"Node":[{"name":"v","type":"string"},{"name":"kids","type":"Node[]"}]}""", "Node", Deep(200));
         var path = Path.Combine(_directory.FullName, "vectors.json");
-        await File.WriteAllTextAsync(path, new JsonObject { ["vectors"] = new JsonArray(rows), ["mustReject"] = new JsonArray(tooDeep) }.ToJsonString(Deeply));
-        var told = await Cli.RunAsync(null, "wallet", "verify-typed", "--file", path, "--json");
-        Assert.Equal($$"""{"passed":{{rows.Length + 1}},"failed":0,"failures":[]}""" + "\n", told.Output);
+        await File.WriteAllTextAsync(path, new JsonObject { ["vectors"] = new JsonArray(rows), ["mustReject"] = new JsonArray(tooDeep) }.ToJsonString(DeepJsonOptions));
+        var result = await Cli.RunAsync(null, "wallet", "verify-typed", "--file", path, "--json");
+        Assert.Equal($$"""{"passed":{{rows.Length + 1}},"failed":0,"failures":[]}""" + "\n", result.Output);
     }
 
     private static JsonObject Row(string types, string primaryType, string message) =>
@@ -67,14 +67,14 @@ public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPar
         string.Concat(Enumerable.Repeat("""{"v":"x","kids":[""", levels)) + string.Concat(Enumerable.Repeat("]}", levels));
 
     /// <summary>Generates random struct types that refer to each other, and a random finite value of the first type.</summary>
-    private sealed class Family
+    private sealed class RandomStructTypes
     {
         private static readonly string[] Names = ["A", "B", "C"];
         private static readonly string[] Atoms = ["string", "bool", "uint8", "int64", "bytes", "bytes4"];
         private readonly Random _random;
         private readonly Dictionary<string, (string Name, string Type)[]> _types;
 
-        public Family(Random random)
+        public RandomStructTypes(Random random)
         {
             _random = random;
             _types = Names.ToDictionary(n => n, n => Enumerable.Range(0, random.Next(1, 5)).Select(i => ($"m{i}", TypeIn(n))).ToArray());

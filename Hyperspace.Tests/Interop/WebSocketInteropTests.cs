@@ -6,8 +6,8 @@ using Hyperspace.Tests.Libp2p.Switch;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests the WebSocket transport against js-libp2p 2 and 3, dialing in both directions.</summary>
-[Collection(JsPartnerCollection.Name)]
-public class WebSocketInteropTests(JsPartner js)
+[Collection(JsLibp2pCollection.Name)]
+public class WebSocketInteropTests(JsLibp2pFixture js)
 {
     private const string Listen = "/ip4/127.0.0.1/tcp/0/ws";
 

@@ -28,7 +28,7 @@ public class JsonRpcDispatcherTests
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"echo","params":{"text":"hi"}}""", """{"jsonrpc":"2.0","result":"hi","id":1}""")]
     [InlineData("""{"jsonrpc":"2.0","id":"a","method":"price","params":{"amount":0.003}}""", """{"jsonrpc":"2.0","result":3000,"id":"a"}""")]
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"price","params":{"amount":"0.003"}}""", """{"jsonrpc":"2.0","result":3000,"id":1}""")]
-    public async Task Response_contains_the_result_and_the_request_id(string request, string reply) => Assert.Equal(reply, await AskAsync(request));
+    public async Task Response_contains_the_result_and_the_request_id(string request, string reply) => Assert.Equal(reply, await DispatchAsync(request));
 
     [Theory]
     [InlineData("", -32700)]
@@ -56,7 +56,7 @@ public class JsonRpcDispatcherTests
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"refuse","session":{}}""", -32001)]
     public async Task Invalid_or_failed_request_returns_the_expected_error_code(string request, int code)
     {
-        var reply = JsonNode.Parse((await AskAsync(request))!)!;
+        var reply = JsonNode.Parse((await DispatchAsync(request))!)!;
         Assert.Equal(code, reply["error"]!["code"]!.GetValue<int>());
         Assert.NotEmpty(reply["error"]!["message"]!.GetValue<string>());
     }
@@ -81,12 +81,12 @@ public class JsonRpcDispatcherTests
     [Fact]
     public async Task Refusal_keeps_its_error_code_and_internal_error_hides_the_exception_message()
     {
-        Assert.Contains("BUDGET_EXCEEDED", await AskAsync("""{"jsonrpc":"2.0","id":1,"method":"refuse"}"""), StringComparison.Ordinal);
-        Assert.DoesNotContain("inside", await AskAsync("""{"jsonrpc":"2.0","id":1,"method":"fail"}"""), StringComparison.Ordinal);
+        Assert.Contains("BUDGET_EXCEEDED", await DispatchAsync("""{"jsonrpc":"2.0","id":1,"method":"refuse"}"""), StringComparison.Ordinal);
+        Assert.DoesNotContain("inside", await DispatchAsync("""{"jsonrpc":"2.0","id":1,"method":"fail"}"""), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Notification_gets_no_response() => Assert.Null(await AskAsync("""{"jsonrpc":"2.0","method":"echo","params":{"text":"hi"}}"""));
+    public async Task Notification_gets_no_response() => Assert.Null(await DispatchAsync("""{"jsonrpc":"2.0","method":"echo","params":{"text":"hi"}}"""));
 
     [Fact]
     public async Task Batch_returns_a_response_for_each_call_except_notifications()
@@ -94,7 +94,7 @@ public class JsonRpcDispatcherTests
         var reply = JsonNode
             .Parse(
                 (
-                    await AskAsync(
+                    await DispatchAsync(
                         """[{"jsonrpc":"2.0","id":1,"method":"echo","params":{"text":"a"}},5,{"jsonrpc":"2.0","method":"echo","params":{"text":"b"}},{"jsonrpc":"2.0","id":2,"method":"nothing"}]"""
                     )
                 )!
@@ -109,11 +109,11 @@ public class JsonRpcDispatcherTests
     [Fact]
     public async Task Oversized_batch_and_deeply_nested_JSON_are_rejected()
     {
-        Assert.Contains("-32600", await AskAsync("[" + string.Join(',', Enumerable.Repeat("1", ApiLimits.MaxBatchCalls + 1)) + "]"), StringComparison.Ordinal);
-        Assert.Contains("-32700", await AskAsync(new string('[', 100_000)), StringComparison.Ordinal);
+        Assert.Contains("-32600", await DispatchAsync("[" + string.Join(',', Enumerable.Repeat("1", ApiLimits.MaxBatchCalls + 1)) + "]"), StringComparison.Ordinal);
+        Assert.Contains("-32700", await DispatchAsync(new string('[', 100_000)), StringComparison.Ordinal);
     }
 
-    private static async Task<string?> AskAsync(string request) =>
+    private static async Task<string?> DispatchAsync(string request) =>
         await Dispatcher.DispatchAsync(Encoding.UTF8.GetBytes(request), null, CancellationToken.None) is { } reply ? Encoding.UTF8.GetString(reply) : null;
 
     [Method("echo")]

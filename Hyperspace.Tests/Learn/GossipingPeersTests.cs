@@ -14,7 +14,7 @@ public class GossipingPeersTests(ITestOutputHelper output)
     public async Task Gossiping_peers_and_a_late_joiner_choose_tools_better_than_an_isolated_peer()
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        var settings = new LearnSettings(Data(), Seeds: 1, Peers: 4, Runs, Recorded: 0, EvaluatedQueries: HeldOut, Simulated: 0, Attacks: []);
+        var settings = new LearnSettings(CreateDataSet(), Seeds: 1, Peers: 4, Runs, Recorded: 0, EvaluatedQueries: HeldOut, Simulated: 0, Attacks: []);
         await using var network = await LearnNetwork.StartAsync(settings, 1, settings.Peers, 0, deadline.Token);
         await RunAsync(network, deadline.Token);
         Assert.NotNull(await network.WaitForConvergenceAsync(deadline.Token));
@@ -47,7 +47,7 @@ public class GossipingPeersTests(ITestOutputHelper output)
         );
 
     /// <summary>Creates tools with uninformative descriptions, and queries that each contain three of their tool's six words.</summary>
-    private static ToolQueries Data()
+    private static ToolQueries CreateDataSet()
     {
         var tools = Enumerable.Range(0, Tools).ToDictionary(t => $"tool{t}", _ => "Does something.");
         var random = new Random(7);

@@ -11,75 +11,75 @@ namespace Hyperspace.Tests.Learning;
 public class ContextStateTests
 {
     private static readonly string Self = Runs.Author(1).PeerId.ToString();
-    private static readonly StoredTrajectory Shown = Runs.Kept(2, 1.0, "shown");
+    private static readonly StoredTrajectory Shown = Runs.Stored(2, 1.0, "shown");
 
     [Fact]
     public void Context_is_credited_once_and_only_for_its_contents()
     {
-        var state = Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id);
+        var state = Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id);
         Assert.Null(state.ValidateContextId("ctx_1"));
         Assert.NotNull(state.ValidateContextId("ctx_2"));
 
-        state = state.Apply(state.CreateRunEndedEvent(Runs.Kept(1, 1.0, "a"), Of("ctx_1"))!);
+        state = state.Apply(state.CreateRunEndedEvent(Runs.Stored(1, 1.0, "a"), CreateOrigin("ctx_1"))!);
         Assert.Equal([KeyValuePair.Create(Shown.Id, new ExemplarTally(1, 1))], state.Counters);
         Assert.Contains("already been credited", state.ValidateContextId("ctx_1")!.Message, StringComparison.Ordinal);
 
-        Assert.Null(state.CreateRunEndedEvent(Runs.Kept(1, 1.0, "b"), Of("ctx_1")));
+        Assert.Null(state.CreateRunEndedEvent(Runs.Stored(1, 1.0, "b"), CreateOrigin("ctx_1")));
     }
 
     [Fact]
     public void Run_with_a_context_id_leaves_the_other_contexts_of_its_session_open()
     {
-        var state = Hand(Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now), "ctx_2", "ses_1", Runs.Now);
-        var named = state.CreateRunEndedEvent(OfSession("ses_1", "a"), Of("ctx_1"))!;
+        var state = Issue(Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now), "ctx_2", "ses_1", Runs.Now);
+        var named = state.CreateRunEndedEvent(CreateSessionRun("ses_1", "a"), CreateOrigin("ctx_1"))!;
         Assert.Equal(["ctx_1"], named.ContextIds);
         state = state.Apply(named);
         Assert.Null(state.ValidateContextId("ctx_2"));
-        Assert.Equal(["ctx_2"], state.CreateRunEndedEvent(OfSession("ses_1", "b"), Of(null))!.ContextIds);
+        Assert.Equal(["ctx_2"], state.CreateRunEndedEvent(CreateSessionRun("ses_1", "b"), CreateOrigin(null))!.ContextIds);
     }
 
     [Fact]
     public void Run_does_not_close_contexts_issued_to_its_session_later()
     {
-        var state = Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now);
-        state = Hand(state, "ctx_2", "ses_1", Runs.Now.AddMilliseconds(1));
+        var state = Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now);
+        state = Issue(state, "ctx_2", "ses_1", Runs.Now.AddMilliseconds(1));
         state = ContextState.FromSnapshot(state.ToSnapshot(), Runs.TaskType, Self);
-        var run = OfSession("ses_1", "a");
-        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(run, Of(null))!.ContextIds);
-        state = state.Apply(state.CreateRunEndedEvent(run, Of(null))!);
-        Assert.Null(state.CreateRunEndedEvent(run, Of(null)));
+        var run = CreateSessionRun("ses_1", "a");
+        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(run, CreateOrigin(null))!.ContextIds);
+        state = state.Apply(state.CreateRunEndedEvent(run, CreateOrigin(null))!);
+        Assert.Null(state.CreateRunEndedEvent(run, CreateOrigin(null)));
         Assert.Null(state.ValidateContextId("ctx_2"));
-        Assert.Null(state.CreateRunEndedEvent(OfSession("ses_2", "b"), Of(null)));
-        Assert.Null(Hand(state, "ctx_3").CreateRunEndedEvent(OfSession("", "c"), Of(null)));
+        Assert.Null(state.CreateRunEndedEvent(CreateSessionRun("ses_2", "b"), CreateOrigin(null)));
+        Assert.Null(Issue(state, "ctx_3").CreateRunEndedEvent(CreateSessionRun("", "c"), CreateOrigin(null)));
     }
 
     [Fact]
     public void Session_id_can_be_passed_in_the_run_origin()
     {
-        var state = Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now);
-        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(OfSession("", "a"), Of(null, "ses_1"))!.ContextIds);
-        Assert.Null(state.CreateRunEndedEvent(OfSession("", "a"), Of(null, "ses_2")));
+        var state = Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now);
+        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(CreateSessionRun("", "a"), CreateOrigin(null, "ses_1"))!.ContextIds);
+        Assert.Null(state.CreateRunEndedEvent(CreateSessionRun("", "a"), CreateOrigin(null, "ses_2")));
     }
 
     [Fact]
     public void Legacy_context_without_a_timestamp_is_closed_by_a_run_of_its_session()
     {
         var state = ContextState.Empty(Runs.TaskType, Self).Apply(new ContextHanded { ContextId = "ctx_1", SessionId = "ses_1" });
-        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(OfSession("ses_1", "a"), Of(null))!.ContextIds);
+        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(CreateSessionRun("ses_1", "a"), CreateOrigin(null))!.ContextIds);
     }
 
     [Fact]
     public void Bullets_issued_to_a_run_are_retained_until_the_run_is_reflected_on()
     {
-        var (first, second) = (Runs.Kept(1, 1.0, "a"), Runs.Kept(1, 1.0, "b"));
-        var state = Hand(Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
+        var (first, second) = (Runs.Stored(1, 1.0, "a"), Runs.Stored(1, 1.0, "b"));
+        var state = Issue(Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
         Assert.Null(state.FindIssuedBullets(first.Id));
-        state = state.Apply(state.CreateRunEndedEvent(first, Of("ctx_1"))!);
+        state = state.Apply(state.CreateRunEndedEvent(first, CreateOrigin("ctx_1"))!);
         Assert.Empty(state.FindIssuedBullets(first.Id)!);
         state = ContextState.FromSnapshot(state.ToSnapshot(), Runs.TaskType, Self);
         Assert.NotNull(state.FindIssuedBullets(first.Id));
 
-        var ended = state.CreateRunEndedEvent(second, Of("ctx_2"))!;
+        var ended = state.CreateRunEndedEvent(second, CreateOrigin("ctx_2"))!;
         ended.Reflected.Add(ContextState.ToBytes(first.Id));
         state = state.Apply(ended);
         Assert.Null(state.FindIssuedBullets(first.Id));
@@ -89,9 +89,9 @@ public class ContextStateTests
     [Fact]
     public void Failed_run_counts_against_an_exemplar_and_a_repair_is_not_counted()
     {
-        var state = Hand(Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
-        state = state.Apply(state.CreateRunEndedEvent(Runs.Kept(1, 0, "a"), Of("ctx_1"))!);
-        state = state.Apply(state.CreateRunEndedEvent(Runs.Repair(1, 1, "a", Runs.Kept(1, 0, "a")), Of("ctx_2"))!);
+        var state = Issue(Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
+        state = state.Apply(state.CreateRunEndedEvent(Runs.Stored(1, 0, "a"), CreateOrigin("ctx_1"))!);
+        state = state.Apply(state.CreateRunEndedEvent(Runs.Repair(1, 1, "a", Runs.Stored(1, 0, "a")), CreateOrigin("ctx_2"))!);
         Assert.Equal(new ExemplarTally(1, 0), state.Counters[Shown.Id]);
         Assert.Equal(new SegmentTally(1, 0), state.Versions.GrowingTally);
         Assert.NotNull(state.ValidateContextId("ctx_2"));
@@ -106,8 +106,8 @@ public class ContextStateTests
         {
             state = random.Next(3) switch
             {
-                0 => Hand(state, $"ctx_{i}", Shown.Id),
-                1 => state.CreateRunEndedEvent(Runs.Kept(1, random.Next(2), "a", i), Of($"ctx_{random.Next(60)}")) is { } ended ? state.Apply(ended) : state,
+                0 => Issue(state, $"ctx_{i}", Shown.Id),
+                1 => state.CreateRunEndedEvent(Runs.Stored(1, random.Next(2), "a", i), CreateOrigin($"ctx_{random.Next(60)}")) is { } ended ? state.Apply(ended) : state,
                 _ => state.Apply(state.CreateCountEvent(random.Next(1, 4), () => [Shown.Id])),
             };
         }
@@ -132,13 +132,13 @@ public class ContextStateTests
         {
             if (random.Next(3) == 0)
             {
-                state = Hand(state, $"ctx_{shown++}", Shown.Id);
+                state = Issue(state, $"ctx_{shown++}", Shown.Id);
             }
 
             // // Only exemplars are counted, whether or not they closed a context. Several may be counted in one event.
-            var run = Runs.Kept(1, random.Next(4) > 0 ? 1 : 0, "a");
+            var run = Runs.Stored(1, random.Next(4) > 0 ? 1 : 0, "a");
             var before = state.Versions;
-            if (random.Next(2) == 0 && state.CreateRunEndedEvent(run, Of($"ctx_{shown - 1}")) is { } end)
+            if (random.Next(2) == 0 && state.CreateRunEndedEvent(run, CreateOrigin($"ctx_{shown - 1}")) is { } end)
             {
                 (state, ended) = (state.Apply(end), ended + 1);
             }
@@ -197,7 +197,7 @@ public class ContextStateTests
     [Fact]
     public void Oldest_context_is_evicted_at_the_limit()
     {
-        var state = Enumerable.Range(0, ContextState.MaxContexts + 1).Aggregate(ContextState.Empty(Runs.TaskType, Self), (s, i) => Hand(s, $"ctx_{i}"));
+        var state = Enumerable.Range(0, ContextState.MaxContexts + 1).Aggregate(ContextState.Empty(Runs.TaskType, Self), (s, i) => Issue(s, $"ctx_{i}"));
         Assert.NotNull(state.ValidateContextId("ctx_0"));
         Assert.Null(state.ValidateContextId("ctx_1"));
     }
@@ -206,7 +206,7 @@ public class ContextStateTests
     public void Budget_is_filled_with_the_best_bullets_then_the_best_exemplars_that_fit()
     {
         BulletView Bullet(string text) => new(text, "insights", text, 1, 0, 0.5, [], 1);
-        StoredTrajectory[] runs = [Runs.Kept(1, 1, "a long input of many words and more"), Runs.Kept(1, 1, "b")];
+        StoredTrajectory[] runs = [Runs.Stored(1, 1, "a long input of many words and more"), Runs.Stored(1, 1, "b")];
         var exemplars = runs.Select(run => new Exemplar(run, 1)).ToList();
         FittedContext Fit(int? budget) =>
             ContextTokenBudget.Fit([Bullet("one two"), Bullet("three four five six seven"), Bullet("eight")], exemplars, 8, budget, text =>
@@ -228,10 +228,10 @@ public class ContextStateTests
         Assert.Equal(0, TokenCounter.Count(""));
     }
 
-    private static RunOrigin Of(string? contextId, string? sessionId = null) => new(contextId, SessionId.FromNullable(sessionId));
+    private static RunOrigin CreateOrigin(string? contextId, string? sessionId = null) => new(contextId, SessionId.FromNullable(sessionId));
 
-    private static StoredTrajectory OfSession(string session, string input) =>
-        Runs.Kept(
+    private static StoredTrajectory CreateSessionRun(string session, string input) =>
+        Runs.Stored(
             Runs.Seal(
                 1,
                 Contracts.EnvelopeTypes.Trajectory,
@@ -246,7 +246,7 @@ public class ContextStateTests
             )
         );
 
-    private static ContextState Hand(ContextState state, string id, string session, DateTimeOffset at) =>
+    private static ContextState Issue(ContextState state, string id, string session, DateTimeOffset at) =>
         state.Apply(
             new ContextHanded
             {
@@ -256,7 +256,7 @@ public class ContextStateTests
             }
         );
 
-    private static ContextState Hand(ContextState state, string id, params string[] exemplars) =>
+    private static ContextState Issue(ContextState state, string id, params string[] exemplars) =>
         state.Apply(
             new ContextHanded
             {

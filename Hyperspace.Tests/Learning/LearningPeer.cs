@@ -26,7 +26,7 @@ namespace Hyperspace.Tests.Learning;
 /// </summary>
 internal sealed class LearningPeer : IAsyncDisposable
 {
-    private readonly Channel<object> _said = Channel.CreateUnbounded<object>();
+    private readonly Channel<object> _gossipCommands = Channel.CreateUnbounded<object>();
     private readonly ConcurrentDictionary<string, IActorRef> _subscribers = new();
 
     private LearningPeer(int author, LoopbackNetwork network)
@@ -75,7 +75,7 @@ internal sealed class LearningPeer : IAsyncDisposable
     public async Task<T> Sent<T>()
     {
         using var timeout = new CancellationTokenSource(EngineFixture.Timeout);
-        await foreach (var message in _said.Reader.ReadAllAsync(timeout.Token))
+        await foreach (var message in _gossipCommands.Reader.ReadAllAsync(timeout.Token))
         {
             if (message is T wanted)
             {
@@ -98,13 +98,13 @@ internal sealed class LearningPeer : IAsyncDisposable
             Receive<GossipCommands.Publish>(publish =>
             {
                 Sender.Tell(new GossipPublished(publish.Topic, [1]));
-                peer._said.Writer.TryWrite(publish);
+                peer._gossipCommands.Writer.TryWrite(publish);
             });
             Receive<GossipCommands.Subscribe>(subscribe =>
             {
                 peer._subscribers[subscribe.Topic] = Sender;
                 Sender.Tell(new GossipSubscribed(subscribe.Topic));
-                peer._said.Writer.TryWrite(subscribe);
+                peer._gossipCommands.Writer.TryWrite(subscribe);
             });
         }
     }

@@ -26,7 +26,7 @@ public class MemoryBudgetTests
             }
 
             var bytes = random.Next(random.Next(3) == 0 ? 250 : 60);
-            (sets, var giveWay) = sets.Use(owner, bytes);
+            (sets, var evicted) = sets.Use(owner, bytes);
             held[owner] = bytes;
             order.Remove(owner);
             order.Add(owner);
@@ -39,7 +39,7 @@ public class MemoryBudgetTests
                 order.RemoveAt(0);
             }
 
-            if (!giveWay.SequenceEqual(expected) || sets.Bytes != order.Sum(other => held[other]) || sets.Count != held.Count)
+            if (!evicted.SequenceEqual(expected) || sets.Bytes != order.Sum(other => held[other]) || sets.Count != held.Count)
             {
                 return false;
             }
@@ -53,8 +53,8 @@ public class MemoryBudgetTests
     {
         var (one, none) = MemoryBudget<string>.Empty(Limit).Use("large", 1_000);
         Assert.Empty(none);
-        var (two, giveWay) = one.Use("small", 1);
-        Assert.Equal(["large"], giveWay);
+        var (two, evicted) = one.Use("small", 1);
+        Assert.Equal(["large"], evicted);
         Assert.Equal((1, 2), (two.Bytes, two.Count));
         Assert.Equal((1, 1), (two.Free("large").Bytes, two.Free("large").Count));
     }

@@ -15,13 +15,13 @@ namespace Hyperspace.Tests.Learning;
 /// <summary>Tests peers whose memory budget allows only one active task type at a time.</summary>
 public class PassivatedTaskTypeTests
 {
-    private static readonly LearningOptions NoRoom = new() { MemoryBudgetBytes = 1 };
+    private static readonly LearningOptions MinimalBudget = new() { MemoryBudgetBytes = 1 };
 
     [Fact]
     public async Task Passivated_task_type_responds_to_queries_like_an_active_one()
     {
-        await using var peer = await LearningPeer.StartAsync(1, options: NoRoom);
-        await Followed(peer, "a", "b", "c");
+        await using var peer = await LearningPeer.StartAsync(1, options: MinimalBudget);
+        await FollowAsync(peer, "a", "b", "c");
         foreach (var taskType in (string[])["a", "b", "c"])
         {
             await peer.Ask<TrajectoryRecorded>(Record(taskType, 1.0, "yamux", """{"mode":"any"}"""));
@@ -51,13 +51,13 @@ public class PassivatedTaskTypeTests
     [Fact]
     public async Task Context_is_credited_after_its_task_type_was_passivated()
     {
-        await using var peer = await LearningPeer.StartAsync(1, options: NoRoom);
-        await Followed(peer, "a", "b");
+        await using var peer = await LearningPeer.StartAsync(1, options: MinimalBudget);
+        await FollowAsync(peer, "a", "b");
         await peer.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}"));
         var context = await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", "yamux", 0));
-        await PutToSleep(peer, "a", by: "b");
+        await PassivateAsync(peer, "a", by: "b");
         await peer.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}") with { ContextId = context.ContextId });
-        await PutToSleep(peer, "a", by: "b");
+        await PassivateAsync(peer, "a", by: "b");
         var again = await peer.Ask<Refusal>(Record("a", 1.0, "yamux", "{}") with { ContextId = context.ContextId });
         Assert.Contains("already been credited with an outcome", again.Message, StringComparison.Ordinal);
     }
@@ -65,17 +65,17 @@ public class PassivatedTaskTypeTests
     [Fact]
     public async Task Gossip_does_not_activate_a_passivated_task_type_and_is_visible_after_activation()
     {
-        await using var peer = await LearningPeer.StartAsync(1, options: NoRoom);
-        await Followed(peer, "a", "b");
+        await using var peer = await LearningPeer.StartAsync(1, options: MinimalBudget);
+        await FollowAsync(peer, "a", "b");
         await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook("a"));
-        await PutToSleep(peer, "a", by: "b");
+        await PassivateAsync(peer, "a", by: "b");
 
         var theirs = Runs.Sealed(2, 1.0, "yamux", 0, "a");
         peer.Deliver(Topics.Trajectories("a"), theirs.Bytes);
         peer.Deliver(Topics.Trajectories("a"), Runs.Delta(3, "Use few words.", 4, 0, 0, "a").Bytes);
-        var ids = await Eventually.SeenAsync(() => Ids(peer, "a"), seen => seen.Count == 2);
+        var ids = await Eventually.PollAsync(() => Ids(peer, "a"), seen => seen.Count == 2);
 
-        Assert.False(await IsAwake(peer, "a"));
+        Assert.False(await IsActiveAsync(peer, "a"));
         Assert.Contains(theirs.Id, ids);
         Assert.Equal(
             [theirs.Id],
@@ -90,22 +90,22 @@ public class PassivatedTaskTypeTests
     public async Task Neighbor_syncs_all_data_of_a_passivated_task_type()
     {
         var network = new LoopbackNetwork();
-        await using var old = await LearningPeer.StartAsync(1, network, NoRoom);
-        await Followed(old, "a", "b");
+        await using var old = await LearningPeer.StartAsync(1, network, MinimalBudget);
+        await FollowAsync(old, "a", "b");
         await old.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}"));
         await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("a", null, true, ["Few words do."]));
-        await PutToSleep(old, "a", by: "b");
+        await PassivateAsync(old, "a", by: "b");
 
         await using var newcomer = await LearningPeer.StartAsync(2, network);
         newcomer.Network.Connect(old.Network);
-        await GetsEverything(newcomer);
+        await WaitForFullContextAsync(newcomer);
     }
 
     [Fact]
     public async Task Neighbor_syncs_all_data_of_a_task_type_not_activated_since_a_restart()
     {
         var network = new LoopbackNetwork();
-        await using var old = await LearningPeer.StartAsync(1, network, NoRoom);
+        await using var old = await LearningPeer.StartAsync(1, network, MinimalBudget);
         await old.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}"));
         await old.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("a", null, true, ["Few words do."]));
         await old.Engine.RestartAsync();
@@ -113,7 +113,7 @@ public class PassivatedTaskTypeTests
 
         await using var newcomer = await LearningPeer.StartAsync(2, network);
         newcomer.Network.Connect(old.Network);
-        await GetsEverything(newcomer);
+        await WaitForFullContextAsync(newcomer);
     }
 
     [Fact]
@@ -122,8 +122,8 @@ public class PassivatedTaskTypeTests
         const int TaskTypes = 60;
         await using var peer = await LearningPeer.StartAsync(1, options: new LearningOptions { MemoryBudgetBytes = 8 * 80 * 1024 });
         await Task.WhenAll(Enumerable.Range(0, TaskTypes).Select(i => peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query($"burst-{i}", "x", 1))));
-        var awake = await Eventually.SeenAsync(
-            async () => (await Task.WhenAll(Enumerable.Range(0, TaskTypes).Select(i => IsAwake(peer, $"burst-{i}")))).Count(yes => yes),
+        var awake = await Eventually.PollAsync(
+            async () => (await Task.WhenAll(Enumerable.Range(0, TaskTypes).Select(i => IsActiveAsync(peer, $"burst-{i}")))).Count(yes => yes),
             left => left <= 10
         );
         Assert.InRange(awake, 1, 10);
@@ -135,7 +135,7 @@ public class PassivatedTaskTypeTests
         );
     }
 
-    private static async Task Followed(LearningPeer peer, params string[] taskTypes)
+    private static async Task FollowAsync(LearningPeer peer, params string[] taskTypes)
     {
         foreach (var taskType in taskTypes)
         {
@@ -148,19 +148,19 @@ public class PassivatedTaskTypeTests
     /// Polls until the context is complete. The first context request waits for the sync with neighbors, but on a busy machine it can return before the sync
     /// finishes.
     /// </summary>
-    private static Task GetsEverything(LearningPeer newcomer) =>
-        Eventually.SeenAsync(
+    private static Task WaitForFullContextAsync(LearningPeer newcomer) =>
+        Eventually.PollAsync(
             () => newcomer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", "yamux", 0)),
             context => context.Exemplars.Count == 1 && context.Bullets.Any(bullet => bullet.Text == "Few words do.")
         );
 
-    private static async Task PutToSleep(LearningPeer peer, string taskType, string by)
+    private static async Task PassivateAsync(LearningPeer peer, string taskType, string by)
     {
         await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(by, null, 1));
-        await Eventually.TrueAsync(async () => !await IsAwake(peer, taskType));
+        await Eventually.TrueAsync(async () => !await IsActiveAsync(peer, taskType));
     }
 
-    private static async Task<bool> IsAwake(LearningPeer peer, string taskType)
+    private static async Task<bool> IsActiveAsync(LearningPeer peer, string taskType)
     {
         try
         {

@@ -21,10 +21,10 @@ public class PlaybookCuratorActorTests
     public async Task Only_bullets_issued_to_the_run_are_credited_and_published_as_a_delta()
     {
         await using var peer = await LearningPeer.StartAsync(1);
-        var (curator, parent) = Curator(peer);
+        var (curator, parent) = StartCurator(peer);
         curator.Tell(new TaskTypeMessages.Ingest(Runs.Delta(2, "Ask twice.", 4, 1)));
         curator.Tell(new TaskTypeMessages.Ingest(Runs.Delta(3, "Wait for a while.", 2, 0)));
-        var run = Runs.Kept(1, 1.0, "yamux");
+        var run = Runs.Stored(1, 1.0, "yamux");
         curator.Tell(new PlaybookMessages.RunFinished(run, [IdOf("Ask twice."), IdOf("Nobody said this.")]));
 
         var count = Assert.Single(Published(parent).Bullets);
@@ -35,7 +35,7 @@ public class PlaybookCuratorActorTests
 
         // // Reporting the same run again publishes nothing.
         curator.Tell(new PlaybookMessages.RunFinished(run, [IdOf("Ask twice.")]));
-        curator.Tell(new PlaybookMessages.RunFinished(Runs.Kept(1, 0.0, "noise"), [IdOf("Ask twice.")]));
+        curator.Tell(new PlaybookMessages.RunFinished(Runs.Stored(1, 0.0, "noise"), [IdOf("Ask twice.")]));
         var worse = Published(parent).Bullets[0];
         Assert.Equal((1UL, 1UL), (worse.Helpful, worse.Harmful));
     }
@@ -44,9 +44,9 @@ public class PlaybookCuratorActorTests
     public async Task Duplicate_run_counts_once_even_after_a_restart_and_beyond_the_source_limit()
     {
         await using var peer = await LearningPeer.StartAsync(1);
-        var (curator, parent) = Curator(peer);
+        var (curator, parent) = StartCurator(peer);
         curator.Tell(new TaskTypeMessages.Ingest(Runs.Delta(2, "Ask twice.", 4, 1)));
-        var runs = Enumerable.Range(0, PlaybookRules.MaxSources + 4).Select(i => Runs.Kept(1, 1.0, "yamux", i)).ToList();
+        var runs = Enumerable.Range(0, PlaybookRules.MaxSources + 4).Select(i => Runs.Stored(1, 1.0, "yamux", i)).ToList();
         for (var round = 0; round < 2; round++)
         {
             foreach (var run in runs)
@@ -58,10 +58,10 @@ public class PlaybookCuratorActorTests
             parent.Watch(curator);
             curator.Tell(StopEntity.Instance);
             parent.ExpectTerminated(curator, EngineFixture.Timeout);
-            (curator, parent) = Curator(peer);
+            (curator, parent) = StartCurator(peer);
         }
 
-        curator.Tell(new PlaybookMessages.RunFinished(Runs.Kept(1, 1.0, "noise"), [IdOf("Ask twice.")]));
+        curator.Tell(new PlaybookMessages.RunFinished(Runs.Stored(1, 1.0, "noise"), [IdOf("Ask twice.")]));
         Assert.Equal((ulong)runs.Count + 1, Published(parent).Bullets[0].Helpful);
     }
 
@@ -69,7 +69,7 @@ public class PlaybookCuratorActorTests
     public async Task Harmful_bullet_is_pruned_by_a_tombstone_that_survives_a_restart_and_stale_deltas()
     {
         await using var peer = await LearningPeer.StartAsync(1);
-        var (curator, parent) = Curator(peer);
+        var (curator, parent) = StartCurator(peer);
         var stale = Runs.Delta(2, "Guess.", 2, 0, 1);
         curator.Tell(new TaskTypeMessages.Ingest(Runs.Delta(2, "Guess.", 2, 3, 2)));
         var tombstone = Assert.Single(Published(parent).Tombstones);
@@ -79,7 +79,7 @@ public class PlaybookCuratorActorTests
         parent.Watch(curator);
         curator.Tell(StopEntity.Instance);
         parent.ExpectTerminated(curator, EngineFixture.Timeout);
-        (curator, _) = Curator(peer);
+        (curator, _) = StartCurator(peer);
         curator.Tell(new TaskTypeMessages.Ingest(stale));
         curator.Tell(new TaskTypeMessages.Ingest(Runs.Delta(2, "Guess.", 9, 3, 3)));
         Assert.Empty((await curator.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType), EngineFixture.Timeout)).Bullets);
@@ -90,7 +90,7 @@ public class PlaybookCuratorActorTests
     private static PlaybookDelta Published(TestProbe parent) =>
         PlaybookDelta.Parser.ParseFrom(parent.FishForMessage<TrajectoryMessages.Publish>(_ => true, EngineFixture.Timeout).Envelope.Payload.Span);
 
-    private static (IActorRef Curator, TestProbe Parent) Curator(LearningPeer peer)
+    private static (IActorRef Curator, TestProbe Parent) StartCurator(LearningPeer peer)
     {
         var kit = new Akka.TestKit.Xunit2.TestKit(peer.Engine.System);
         var parent = kit.CreateTestProbe();

@@ -35,7 +35,7 @@ public class PlaybookMergeTests
     {
         var random = new Random(seed);
         var peers = Enumerable.Range(0, Peers).Select(i => PlaybookState.Empty(Self(i), PlaybookLimits.Default)).ToArray();
-        var said = new List<SignedEnvelope>();
+        var published = new List<SignedEnvelope>();
         var pruned = new HashSet<string>();
         for (var step = 0; step < 120; step++)
         {
@@ -46,38 +46,38 @@ public class PlaybookMergeTests
                     ? before.Prune(Runs.TaskType, Read(before)) is { } delta
                         ? [delta]
                         : []
-                    : before.Reflect(Runs.TaskType, Anything(random, Read(before)), random.Next(3) == 0 ? null : Id(random.Next(40)), Read(before));
+                    : before.Reflect(Runs.TaskType, CreateRandomReflection(random, Read(before)), random.Next(3) == 0 ? null : Id(random.Next(40)), Read(before));
             foreach (var signed in deltas.Select(d => Runs.Seal(i, EnvelopeTypes.PlaybookDelta, d, step)))
             {
                 peers[i] = Merge(peers[i], signed);
-                said.Add(signed);
+                published.Add(signed);
                 pruned.UnionWith(deltas[0].Tombstones.Select(t => t.BulletId));
             }
 
             // // Deliver a few published deltas to a random peer, late and possibly duplicated. The two halves are partitioned until step 100.
             var to = random.Next(Peers);
-            foreach (var heard in said.OrderBy(_ => random.Next()).Take(random.Next(3)))
+            foreach (var received in published.OrderBy(_ => random.Next()).Take(random.Next(3)))
             {
-                var isFar = (to < Peers / 2) != (Array.FindIndex(peers, peer => peer.Self == heard.Author.ToString()) < Peers / 2);
+                var isFar = (to < Peers / 2) != (Array.FindIndex(peers, peer => peer.Self == received.Author.ToString()) < Peers / 2);
                 if (!isFar || step > 100)
                 {
-                    var grown = Merge(peers[to], heard);
+                    var grown = Merge(peers[to], received);
                     Assert.True(NeverShrinks(peers[to], grown));
                     peers[to] = grown;
                 }
             }
         }
 
-        peers = [.. peers.Select(peer => said.OrderBy(_ => random.Next()).Concat(said.Take(10)).Aggregate(peer, Merge))];
+        peers = [.. peers.Select(peer => published.OrderBy(_ => random.Next()).Concat(published.Take(10)).Aggregate(peer, Merge))];
         var expected = Bytes(peers[0]);
         Assert.All(peers, peer => Assert.Equal(expected, Bytes(peer)));
 
         // // Replaying every delta, as a stale peer would, changes nothing.
-        Assert.All(peers, peer => Assert.Same(peer, said.Aggregate(peer, Merge)));
+        Assert.All(peers, peer => Assert.Same(peer, published.Aggregate(peer, Merge)));
 
         // // For a given reader, a pruned bullet stays hidden unless it has enough new helpful evidence from more than one author.
         var reader = Read(peers[0], AuthorWeights.Uniform("a reader"));
-        Assert.All(peers, peer => Assert.Equal(Shown(reader), Shown(Read(peer, AuthorWeights.Uniform("a reader")))));
+        Assert.All(peers, peer => Assert.Equal(Serialize(reader), Serialize(Read(peer, AuthorWeights.Uniform("a reader")))));
         Assert.All(reader.All.Where(bullet => !bullet.IsHidden && bullet.Members.Any(pruned.Contains)), bullet =>
             Assert.True(bullet.Evidence.Helpful >= 3 * WeightedEvidence.Unit)
         );
@@ -321,7 +321,7 @@ public class PlaybookMergeTests
         Assert.Equal(text, PlaybookRules.Sanitize(text));
     }
 
-    private static Reflection Anything(Random random, Playbook seen)
+    private static Reflection CreateRandomReflection(Random random, Playbook seen)
     {
         var effects = Enum.GetValues<BulletEffect>();
         return new Reflection(
@@ -359,7 +359,7 @@ public class PlaybookMergeTests
     private static Playbook Read(PlaybookState state, AuthorWeights? weights = null) =>
         Playbook.Build(Runs.TaskType, [], state, weights ?? AuthorWeights.Uniform(state.Self));
 
-    private static string Shown(Playbook playbook) => System.Text.Json.JsonSerializer.Serialize(playbook.All);
+    private static string Serialize(Playbook playbook) => System.Text.Json.JsonSerializer.Serialize(playbook.All);
 
     private static byte[] Bytes(PlaybookState state) => [.. state.Envelopes.OrderBy(e => e.Id, StringComparer.Ordinal).SelectMany(e => e.Bytes.ToArray())];
 

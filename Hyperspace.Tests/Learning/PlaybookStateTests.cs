@@ -51,8 +51,8 @@ public class PlaybookStateTests
         var cut = random.Next(all.Length);
         var left = Of(all[..cut]);
         var right = Of(all[cut..]);
-        var leftHealed = Kept(right).Aggregate(left, Add);
-        var rightHealed = Kept(left).Aggregate(right, Add);
+        var leftHealed = GetStoredEnvelopes(right).Aggregate(left, Add);
+        var rightHealed = GetStoredEnvelopes(left).Aggregate(right, Add);
         return Bytes(leftHealed).SequenceEqual(Bytes(rightHealed)) && Bytes(leftHealed).SequenceEqual(Bytes(Of(all)));
     }
 
@@ -115,22 +115,22 @@ public class PlaybookStateTests
 
     private static Playbook Read(PlaybookCuratorState state) => state.BuildPlaybook(AuthorWeights.Uniform(state.Playbook.Self));
 
-    private static Known Add(Known state, SignedEnvelope envelope) => state.Add(envelope);
+    private static TaskTypeKnowledge Add(TaskTypeKnowledge state, SignedEnvelope envelope) => state.Add(envelope);
 
-    private static Known Of(IEnumerable<SignedEnvelope> envelopes) =>
+    private static TaskTypeKnowledge Of(IEnumerable<SignedEnvelope> envelopes) =>
         envelopes.Aggregate(
-            new Known(TrajectoryState.Empty("nobody", SmallRuns), PlaybookCuratorState.Empty(Runs.TaskType, "nobody", new ContrastReflector(), SmallInsights)),
+            new TaskTypeKnowledge(TrajectoryState.Empty("nobody", SmallRuns), PlaybookCuratorState.Empty(Runs.TaskType, "nobody", new ContrastReflector(), SmallInsights)),
             Add
         );
 
-    private static IEnumerable<SignedEnvelope> Kept(Known state) =>
+    private static IEnumerable<SignedEnvelope> GetStoredEnvelopes(TaskTypeKnowledge state) =>
         state.Runs.BestFirst.Select(run => state.Envelopes[run.Id]).Concat(state.Playbook.Envelopes);
 
-    private static byte[] Bytes(Known state) =>
+    private static byte[] Bytes(TaskTypeKnowledge state) =>
         [.. state.Playbook.ToSnapshot().ToByteArray(), .. System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(state.Read().All)];
 
     /// <summary>A peer's state for one task type: its runs, and the playbook derived from those runs and from the insights.</summary>
-    private sealed record Known(TrajectoryState Runs, PlaybookCuratorState Playbook)
+    private sealed record TaskTypeKnowledge(TrajectoryState Runs, PlaybookCuratorState Playbook)
     {
         public System.Collections.Immutable.ImmutableDictionary<string, SignedEnvelope> Envelopes { get; init; } =
             System.Collections.Immutable.ImmutableDictionary<string, SignedEnvelope>.Empty;
@@ -139,7 +139,7 @@ public class PlaybookStateTests
 
         public Playbook Read() => Playbook.BuildPlaybook(AuthorWeights.Uniform("nobody"));
 
-        public Known Add(SignedEnvelope envelope)
+        public TaskTypeKnowledge Add(SignedEnvelope envelope)
         {
             Hyperspace.Contracts.Refusal? refusal;
             if (envelope.Type == Hyperspace.Contracts.EnvelopeTypes.PlaybookDelta)
@@ -152,7 +152,7 @@ public class PlaybookStateTests
             var run = StoredTrajectory.Read(envelope, Trajectories.Runs.TaskType, out refusal);
             Assert.Null(refusal);
             var runs = Runs.Add(run!);
-            return new Known(runs, Playbook.WithRuns(runs.BestFirst)) { Envelopes = Envelopes.SetItem(envelope.Id, envelope) };
+            return new TaskTypeKnowledge(runs, Playbook.WithRuns(runs.BestFirst)) { Envelopes = Envelopes.SetItem(envelope.Id, envelope) };
         }
     }
 }

@@ -24,8 +24,8 @@ public class PlaybookTrustTests
     public void Stranger_cannot_change_the_text_of_a_bullet_derived_from_runs()
     {
         var derived = new ContrastReflector().Reflect([
-            Runs.Kept(Friend, 1.0, "one", 0, Runs.Call("docs-search", """{"mode":"any"}""")),
-            Runs.Kept(Friend, 0.0, "two", 1, Runs.Call("docs-search", """{"mode":"all"}""")),
+            Runs.Stored(Friend, 1.0, "one", 0, Runs.Call("docs-search", """{"mode":"any"}""")),
+            Runs.Stored(Friend, 0.0, "two", 1, Runs.Call("docs-search", """{"mode":"all"}""")),
         ]);
         var advice = derived.Single(bullet => bullet.Section == ParameterAdvice.Section);
         var state = Of(Published(Stranger, ParameterAdvice.Section, advice.Text.ToUpperInvariant(), 9));
@@ -105,10 +105,10 @@ public class PlaybookTrustTests
     [Fact]
     public void Provisionally_trusted_authors_can_hide_a_bullet_but_cannot_cause_a_tombstone()
     {
-        var lent = new AuthorWeights(PeerId(Self), author => author == PeerId(Friend) ? 1 : 0.25, author => author == PeerId(Friend) ? 1 : 0);
+        var provisional = new AuthorWeights(PeerId(Self), author => author == PeerId(Friend) ? 1 : 0.25, author => author == PeerId(Friend) ? 1 : 0);
         var state = Of(Runs.Delta(2, "Ask for one page.", 0, 10), Runs.Delta(3, "Ask for one page.", 0, 10));
-        Assert.Empty(Read(state, lent).Visible);
-        Assert.Null(state.Prune(Runs.TaskType, Read(state, lent)));
+        Assert.Empty(Read(state, provisional).Visible);
+        Assert.Null(state.Prune(Runs.TaskType, Read(state, provisional)));
 
         // // Their tombstones do not cause pruning either, although they cover another author's helpful evidence.
         state = Of(
@@ -116,11 +116,11 @@ public class PlaybookTrustTests
             Runs.Tombstone(2, "Ask for one page.", Friend, 1_000_000, 0),
             Runs.Tombstone(3, "Ask for one page.", Friend, 1_000_000, 0)
         );
-        Assert.Null(state.Prune(Runs.TaskType, Read(state, lent)));
+        Assert.Null(state.Prune(Runs.TaskType, Read(state, provisional)));
 
         // // Local evidence does cause pruning.
         state = Merge(state, Runs.Delta(Self, "Ask for one page.", 0, 9));
-        Assert.NotNull(state.Prune(Runs.TaskType, Read(state, lent)));
+        Assert.NotNull(state.Prune(Runs.TaskType, Read(state, provisional)));
     }
 
     [Fact]
@@ -191,7 +191,7 @@ public class PlaybookTrustTests
     public void Runs_from_strangers_cannot_reverse_derived_advice()
     {
         static StoredTrajectory Run(int author, bool good, string tool, string mode, int serial) =>
-            Runs.Kept(author, good ? 1.0 : 0.0, "goal", serial, Runs.Call(tool, $$"""{"mode":"{{mode}}"}"""));
+            Runs.Stored(author, good ? 1.0 : 0.0, "goal", serial, Runs.Call(tool, $$"""{"mode":"{{mode}}"}"""));
         var honest = Enumerable
             .Range(0, 5)
             .SelectMany(i =>

@@ -15,7 +15,7 @@ using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;
 
-public class ReflectorActorTests : PatientTestKit
+public class ReflectorActorTests : LongTimeoutTestKit
 {
     [Theory]
     [InlineData(1.0, "Helpful")]
@@ -24,7 +24,7 @@ public class ReflectorActorTests : PatientTestKit
     public void Without_a_model_the_outcome_is_credited_to_the_used_bullets(double reward, string expected)
     {
         var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(new OutcomeReflector())));
-        var finished = ChatReflectorTests.Finished(reward);
+        var finished = ChatReflectorTests.CreateFinishedRun(reward);
         reflector.Tell(finished, TestActor);
         var reflected = ExpectMsg<PlaybookMessages.ReflectionCompleted>();
         Assert.Equal(finished.Run.Id, reflected.TrajectoryId);
@@ -35,13 +35,13 @@ public class ReflectorActorTests : PatientTestKit
     [Fact]
     public void Model_failure_still_credits_bullets_and_the_warning_omits_the_exception_message()
     {
-        var model = new Model(_ => throw new InvalidOperationException("sk-secret"));
+        var model = new FakeReflector(_ => throw new InvalidOperationException("sk-secret"));
         var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(model)));
         Sys.EventStream.Subscribe(TestActor, typeof(Warning));
-        reflector.Tell(ChatReflectorTests.Finished(1.0), TestActor);
-        var told = new[] { ExpectMsg<object>(), ExpectMsg<object>() };
-        Assert.Equal(BulletEffect.Helpful, told.OfType<PlaybookMessages.ReflectionCompleted>().Single().Reflection.Tags[0].Effect);
-        var warning = told.OfType<Warning>().Single().ToString();
+        reflector.Tell(ChatReflectorTests.CreateFinishedRun(1.0), TestActor);
+        var messages = new[] { ExpectMsg<object>(), ExpectMsg<object>() };
+        Assert.Equal(BulletEffect.Helpful, messages.OfType<PlaybookMessages.ReflectionCompleted>().Single().Reflection.Tags[0].Effect);
+        var warning = messages.OfType<Warning>().Single().ToString();
         Assert.Contains("InvalidOperationException", warning, StringComparison.Ordinal);
         Assert.DoesNotContain("sk-secret", warning, StringComparison.Ordinal);
     }
@@ -50,11 +50,11 @@ public class ReflectorActorTests : PatientTestKit
     public void Queue_overflow_rates_the_oldest_runs_by_outcome_and_loses_no_run()
     {
         var answers = new BlockingCollection<Reflection>();
-        var model = new Model(_ => answers.Take());
+        var model = new FakeReflector(_ => answers.Take());
         var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(model)));
         var runs = Enumerable
             .Range(0, ReflectorActor.MaxQueueLength + 4)
-            .Select(i => new FinishedRun(Runs.TaskType, Runs.Kept(1, 1.0, $"goal {i}", i), ChatReflectorTests.Bullets))
+            .Select(i => new FinishedRun(Runs.TaskType, Runs.Stored(1, 1.0, $"goal {i}", i), ChatReflectorTests.Bullets))
             .ToList();
         runs.ForEach(run => reflector.Tell(run, TestActor));
 
@@ -79,7 +79,7 @@ public class ReflectorActorTests : PatientTestKit
     public async Task Model_insight_from_a_local_run_is_signed_gossiped_and_added_to_the_playbook()
     {
         await using var stub = await StubModel.StartAsync();
-        stub.Says = _ => """{"tags":[],"insights":[{"section":"strategies","text":"Ask for one page at a time."}]}""";
+        stub.ResponseText = _ => """{"tags":[],"insights":[{"section":"strategies","text":"Ask for one page at a time."}]}""";
         await using var peer = await LearningPeer.StartAsync(
             1,
             options: new LearningOptions { Reflector = new ModelEndpoint(ModelWire.Ollama, stub.Url, "m", null) }
@@ -107,8 +107,8 @@ public class ReflectorActorTests : PatientTestKit
         );
     }
 
-    private sealed class Model(Func<FinishedRun, Reflection> says) : IRunReflector
+    private sealed class FakeReflector(Func<FinishedRun, Reflection> reflect) : IRunReflector
     {
-        public Task<Reflection> ReflectAsync(FinishedRun finished, CancellationToken cancellationToken) => Task.FromResult(says(finished));
+        public Task<Reflection> ReflectAsync(FinishedRun finished, CancellationToken cancellationToken) => Task.FromResult(reflect(finished));
     }
 }

@@ -21,7 +21,7 @@ internal sealed class StubModel : IAsyncDisposable
     private StubModel() { }
 
     /// <summary>The function that returns the model's output for a zero-based request number.</summary>
-    public Func<int, string> Says { get; set; } = _ => "{}";
+    public Func<int, string> ResponseText { get; set; } = _ => "{}";
 
     /// <summary>The HTTP status code of all responses.</summary>
     public int Status { get; set; } = StatusCodes.Status200OK;
@@ -30,10 +30,10 @@ internal sealed class StubModel : IAsyncDisposable
     public bool Hangs { get; set; }
 
     /// <summary>A semaphore that allows one response per release, or null to respond immediately.</summary>
-    public SemaphoreSlim? Turns { get; set; }
+    public SemaphoreSlim? ResponseGate { get; set; }
 
     /// <summary>The URL to redirect requests to, or null to respond normally.</summary>
-    public string? Elsewhere { get; set; }
+    public string? RedirectUrl { get; set; }
 
     public ConcurrentQueue<ModelRequest> Requests { get; } = new();
 
@@ -42,7 +42,7 @@ internal sealed class StubModel : IAsyncDisposable
     public static async Task<StubModel> StartAsync()
     {
         var stub = new StubModel();
-        stub._app = await LoopbackSite.StartAsync(app => app.MapPost("/{**path}", stub.AnswerAsync));
+        stub._app = await LoopbackSite.StartAsync(app => app.MapPost("/{**path}", stub.HandleRequestAsync));
         return stub;
     }
 
@@ -53,7 +53,7 @@ internal sealed class StubModel : IAsyncDisposable
         _stopped.Dispose();
     }
 
-    private async Task AnswerAsync(HttpContext context)
+    private async Task HandleRequestAsync(HttpContext context)
     {
         var body = (await JsonNode.ParseAsync(context.Request.Body))!;
         var number = Requests.Count;
@@ -61,16 +61,16 @@ internal sealed class StubModel : IAsyncDisposable
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, _stopped.Token);
         try
         {
-            await (Hangs ? Task.Delay(Timeout.Infinite, gone.Token) : Turns?.WaitAsync(gone.Token) ?? Task.CompletedTask);
+            await (Hangs ? Task.Delay(Timeout.Infinite, gone.Token) : ResponseGate?.WaitAsync(gone.Token) ?? Task.CompletedTask);
         }
         catch (OperationCanceledException)
         {
             return;
         }
 
-        if (Elsewhere is not null)
+        if (RedirectUrl is not null)
         {
-            context.Response.Redirect(Elsewhere, permanent: false, preserveMethod: true);
+            context.Response.Redirect(RedirectUrl, permanent: false, preserveMethod: true);
             return;
         }
 
@@ -81,11 +81,11 @@ internal sealed class StubModel : IAsyncDisposable
         }
         else if (context.Request.Path == "/v1/chat/completions")
         {
-            await WriteOpenAiAsync(context.Response, (string)body["model"]!, Says(number));
+            await WriteOpenAiAsync(context.Response, (string)body["model"]!, ResponseText(number));
         }
         else
         {
-            await WriteOllamaAsync(context.Response, (string)body["model"]!, Says(number), body["stream"]?.GetValue<bool>() ?? true);
+            await WriteOllamaAsync(context.Response, (string)body["model"]!, ResponseText(number), body["stream"]?.GetValue<bool>() ?? true);
         }
     }
 

@@ -45,14 +45,14 @@ public class TaskTypeActorTests
 
         var theirs = Runs.Sealed(2, 1.0, "yamux window", 0, Runs.TaskType, Runs.Call("peer/docs-search", """{"mode":"any"}"""));
         peer.Deliver(Topic, theirs.Bytes);
-        var context = await ContextOnce(peer, c => c.Exemplars.Count == 1);
+        var context = await WaitForContextAsync(peer, c => c.Exemplars.Count == 1);
         var advice = Assert.Single(context.Bullets, bullet => bullet.Section == "parameters");
         Assert.Equal("""Call docs-search with mode="any"; mode="all" failed.""", advice.Text);
         Assert.Contains(theirs.Id, advice.Sources);
         Assert.Equal(theirs.Id, context.Exemplars[0].TrajectoryId);
 
         peer.Deliver(Topic, Runs.Delta(3, "Use few words.", 4, 0).Bytes);
-        Assert.Contains((await ContextOnce(peer, c => c.Bullets.Any(b => b.Section == "insights"))).Bullets, bullet =>
+        Assert.Contains((await WaitForContextAsync(peer, c => c.Bullets.Any(b => b.Section == "insights"))).Bullets, bullet =>
             bullet is { Text: "Use few words.", Helpful: 4 }
         );
     }
@@ -70,7 +70,7 @@ public class TaskTypeActorTests
 
         var good = Runs.Sealed(3, 1.0, "the last one");
         peer.Deliver(Topic, good.Bytes);
-        await ContextOnce(peer, c => c.Exemplars.Count > 0);
+        await WaitForContextAsync(peer, c => c.Exemplars.Count > 0);
         var kept = await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(Runs.TaskType, null, 100));
         Assert.Equal([good.Id], kept.Trajectories.Select(run => run.TrajectoryId));
         Assert.Empty((await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType))).Bullets);
@@ -99,7 +99,7 @@ public class TaskTypeActorTests
         var theirs = Runs.Sealed(2, 0.0, "noise", 0, Runs.TaskType, Runs.Call("peer/docs-search", """{"mode":"all"}"""));
         peer.Deliver(Topic, theirs.Bytes);
         await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, mine.TrajectoryId, true, ["Few words do."]));
-        await ContextOnce(peer, c => c.Bullets.Any(b => b.Section == "parameters"));
+        await WaitForContextAsync(peer, c => c.Bullets.Any(b => b.Section == "parameters"));
         var before = await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType));
 
         await peer.Engine.RestartAsync();
@@ -212,7 +212,7 @@ public class TaskTypeActorTests
         var run = await late.Ask<TrajectoryRecorded>(Record(1.0, "yamux", """{"mode":"any"}"""));
 
         late.Network.Connect(early.Network);
-        var context = await ContextOnce(early, c => c.Exemplars.Count == 1);
+        var context = await WaitForContextAsync(early, c => c.Exemplars.Count == 1);
         Assert.Equal(run.TrajectoryId, context.Exemplars[0].TrajectoryId);
     }
 
@@ -270,11 +270,11 @@ public class TaskTypeActorTests
         }
 
         peer.Deliver(Topic, Runs.Sealed(3, 1.0, "the last one").Bytes);
-        await ContextOnce(peer, c => c.Exemplars.Count == 1);
+        await WaitForContextAsync(peer, c => c.Exemplars.Count == 1);
         Assert.Equal(121, await Count(peer));
 
         peer.Network.Connect(author.Network);
-        await Eventually.SeenAsync(() => Count(peer), count => count == 201);
+        await Eventually.PollAsync(() => Count(peer), count => count == 201);
     }
 
     [Fact]
@@ -301,7 +301,7 @@ public class TaskTypeActorTests
         await using var newcomer = await LearningPeer.StartAsync(2, network);
         newcomer.Network.Connect(old.Network);
         await Context(newcomer);
-        await Eventually.SeenAsync(() => Count(newcomer), count => count == 1_500);
+        await Eventually.PollAsync(() => Count(newcomer), count => count == 1_500);
     }
 
     private static async Task<int> Count(LearningPeer peer) =>
@@ -362,6 +362,6 @@ public class TaskTypeActorTests
     private static Task<LearningContext> Context(LearningPeer peer) => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, "yamux", 0));
 
     /// <summary>Polls until the context satisfies the condition. Polling is necessary because gossip messages are not acknowledged.</summary>
-    private static Task<LearningContext> ContextOnce(LearningPeer peer, Func<LearningContext, bool> condition) =>
-        Eventually.SeenAsync(() => Context(peer), condition);
+    private static Task<LearningContext> WaitForContextAsync(LearningPeer peer, Func<LearningContext, bool> condition) =>
+        Eventually.PollAsync(() => Context(peer), condition);
 }

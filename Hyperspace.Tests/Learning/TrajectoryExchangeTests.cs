@@ -23,17 +23,17 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
     private readonly string _folder = Directory.CreateTempSubdirectory("hyperspace-exchange-").FullName;
     private readonly ConcurrentQueue<string> _wanted = new();
     private readonly ExperienceStore _store;
-    private readonly LoopbackNetwork.Node _neighbour;
+    private readonly LoopbackNetwork.Node _neighbor;
     private readonly IActorRef _exchange;
     private readonly Akka.TestKit.TestProbe _parent;
-    private IReadOnlyList<SignedEnvelope> _theirs = [];
+    private IReadOnlyList<SignedEnvelope> _neighborEnvelopes = [];
 
     public TrajectoryExchangeTests()
     {
         var network = new LoopbackNetwork();
         var (self, time) = (network.Join(Runs.Author(1).PeerId), new Microsoft.Extensions.Time.Testing.FakeTimeProvider(Runs.Now));
-        _neighbour = network.Join(Runs.Author(2).PeerId);
-        _neighbour.Handle(RpcMethods.TrajectoriesSync, (call, _) => Answer(SetSyncRequest.Parser.ParseFrom(call.Payload.Span)));
+        _neighbor = network.Join(Runs.Author(2).PeerId);
+        _neighbor.Handle(RpcMethods.TrajectoriesSync, (call, _) => HandleSync(SetSyncRequest.Parser.ParseFrom(call.Payload.Span)));
         _store = new ExperienceStore(_folder, self.LocalPeer.ToString(), new ExperienceLimits(), NullLogger.Instance);
         _parent = CreateTestProbe();
         var services = new TrajectoryServices(
@@ -52,7 +52,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
             )
         );
         _exchange.Tell(new TrajectoryMessages.SharedEnvelopesChanged([]));
-        self.Connect(_neighbour);
+        self.Connect(_neighbor);
     }
 
     protected override void AfterAll()
@@ -65,36 +65,36 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public void Next_deltas_are_requested_after_persisting_and_dropped_deltas_are_not_requested_again()
     {
-        _theirs = [.. Enumerable.Range(0, 3).Select(i => Runs.Delta(3, $"Text {i}.", 1, 0, i))];
-        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbour.LocalPeer));
-        var first = Brought();
+        _neighborEnvelopes = [.. Enumerable.Range(0, 3).Select(i => Runs.Delta(3, $"Text {i}.", 1, 0, i))];
+        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbor.LocalPeer));
+        var first = ExpectReceivedEnvelopes();
         _parent.ExpectNoMsg(TimeSpan.FromMilliseconds(200));
         first.ReplyTo!.Tell(new TrajectoryMessages.Ingested([first.Envelopes[0].Id]));
-        var second = Brought();
+        var second = ExpectReceivedEnvelopes();
         second.ReplyTo!.Tell(new Refusal(ErrorCodes.JournalFailed, "The disk is full."));
         _parent.ExpectMsg<TrajectoryMessages.CaughtUp>(EngineFixture.Timeout);
 
         _wanted.Clear();
-        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbour.LocalPeer));
-        Assert.Equal(second.Envelopes[0].Id, Brought().Envelopes[0].Id);
-        Assert.Equal(_theirs.Select(envelope => envelope.Id).Except([first.Envelopes[0].Id]).Order(), _wanted.Order());
+        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbor.LocalPeer));
+        Assert.Equal(second.Envelopes[0].Id, ExpectReceivedEnvelopes().Envelopes[0].Id);
+        Assert.Equal(_neighborEnvelopes.Select(envelope => envelope.Id).Except([first.Envelopes[0].Id]).Order(), _wanted.Order());
     }
 
     [Fact]
     public void Invalid_envelopes_are_not_forwarded_or_requested_again()
     {
-        _theirs =
+        _neighborEnvelopes =
         [
             Runs.Delta(3, "Two\nlines.", 1, 0),
             Runs.SealedBy(Runs.Author(3), 1.0, "large", new string('x', TrajectoryRules.MaxSharedEnvelopeBytes)),
             Runs.Sealed(3, 1.0, "good"),
         ];
-        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbour.LocalPeer));
+        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbor.LocalPeer));
         Assert.Equal("good", Assert.Single(_parent.ExpectMsg<TrajectoryMessages.RunsStored>(EngineFixture.Timeout).Runs).Parse().Input);
         _parent.ExpectMsg<TrajectoryMessages.CaughtUp>(EngineFixture.Timeout);
 
         _wanted.Clear();
-        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbour.LocalPeer));
+        _exchange.Tell(new TrajectoryMessages.NeighborConnected(_neighbor.LocalPeer));
         _parent.ExpectMsg<TrajectoryMessages.CaughtUp>(EngineFixture.Timeout);
         Assert.Empty(_wanted);
     }
@@ -116,13 +116,13 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
         }
     }
 
-    private TrajectoryMessages.ReceivedEnvelopes Brought() => _parent.ExpectMsg<TrajectoryMessages.ReceivedEnvelopes>(EngineFixture.Timeout);
+    private TrajectoryMessages.ReceivedEnvelopes ExpectReceivedEnvelopes() => _parent.ExpectMsg<TrajectoryMessages.ReceivedEnvelopes>(EngineFixture.Timeout);
 
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> Answer(SetSyncRequest request)
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleSync(SetSyncRequest request)
     {
         await Task.CompletedTask;
         var reply = new SetSyncReply();
-        SetReconciliation.AddRanges(IdSet.Create(_theirs.Select(envelope => Convert.FromHexString(envelope.Id))), request, reply);
+        SetReconciliation.AddRanges(IdSet.Create(_neighborEnvelopes.Select(envelope => Convert.FromHexString(envelope.Id))), request, reply);
         var wanted = request.Want.Select(id => Convert.ToHexStringLower(id.Span)).ToList();
         foreach (var id in wanted.Where(id => !_wanted.Contains(id)))
         {
@@ -132,7 +132,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
         if (wanted.Count > 0)
         {
             reply.LookedFor = 1;
-            reply.Envelopes.Add(ByteString.CopyFrom(_theirs.Single(envelope => envelope.Id == wanted[0]).Bytes.Span));
+            reply.Envelopes.Add(ByteString.CopyFrom(_neighborEnvelopes.Single(envelope => envelope.Id == wanted[0]).Bytes.Span));
         }
 
         yield return reply.ToByteArray();

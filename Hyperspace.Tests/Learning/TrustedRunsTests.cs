@@ -21,7 +21,7 @@ public class TrustedRunsTests
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var folder = Directory.CreateTempSubdirectory("hyperspace-trusted-").FullName;
-        var trust = new OneAuthor(Runs.Author(2).PeerId.ToString());
+        var trust = new SingleAuthorTrust(Runs.Author(2).PeerId.ToString());
         await using (
             var store = new ExperienceStore(folder, peer.Identity.PeerId.ToString(), new ExperienceLimits(), NullLogger.Instance, author =>
                 trust.GetWeight(author) > 0
@@ -52,7 +52,7 @@ public class TrustedRunsTests
             var runs = parent.ChildActorOf(Props.Create(() => new TrajectoryActor(Runs.TaskType, services, trust, registry)));
             Assert.DoesNotContain(proven.Id, Kept());
 
-            trust.Found();
+            trust.GrantTrust();
             runs.Tell(TrajectoryMessages.CheckTrust.Instance);
             Assert.Contains(proven.Id, Kept());
             parent.Watch(runs);
@@ -66,16 +66,16 @@ public class TrustedRunsTests
         Directory.Delete(folder, recursive: true);
     }
 
-    /// <summary>A trust source that trusts no author at first, and a single author after <see cref="Found"/> is called.</summary>
-    private sealed class OneAuthor(string author) : ITrust
+    /// <summary>A trust source that trusts no author at first, and a single author after <see cref="GrantTrust"/> is called.</summary>
+    private sealed class SingleAuthorTrust(string author) : ITrust
     {
-        private volatile bool _found;
+        private volatile bool _isTrusted;
 
-        public long Version => _found ? 1 : 0;
+        public long Version => _isTrusted ? 1 : 0;
 
-        public void Found() => _found = true;
+        public void GrantTrust() => _isTrusted = true;
 
-        public double GetWeight(string peerId) => _found && peerId == author ? 1 : 0;
+        public double GetWeight(string peerId) => _isTrusted && peerId == author ? 1 : 0;
 
         public double GetEarnedWeight(string peerId) => GetWeight(peerId);
 

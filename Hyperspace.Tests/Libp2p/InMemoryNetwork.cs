@@ -42,7 +42,7 @@ internal sealed class InMemorySwitch(InMemoryNetwork network, PeerId local, Mult
     public bool Down { get; set; }
 
     /// <summary>The number of streams that this switch has opened.</summary>
-    public int Opened => _opened;
+    public int OpenedStreamCount => _opened;
 
     /// <summary>The most recent exception thrown by an inbound stream handler, or null if there was none.</summary>
     public Exception? Fault { get; private set; }
@@ -50,9 +50,9 @@ internal sealed class InMemorySwitch(InMemoryNetwork network, PeerId local, Mult
     public void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer = 32) => _handlers[protocol] = handler;
 
     /// <summary>Whether each peer's connection is currently protected by a protocol.</summary>
-    public ConcurrentDictionary<PeerId, bool> Needed { get; } = new();
+    public ConcurrentDictionary<PeerId, bool> ProtectedPeers { get; } = new();
 
-    public void Protect(PeerId peer, string tag, bool needed) => Needed[peer] = needed;
+    public void Protect(PeerId peer, string tag, bool needed) => ProtectedPeers[peer] = needed;
 
     public void Unhandle(string protocol)
     {

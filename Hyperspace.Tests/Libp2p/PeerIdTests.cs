@@ -32,7 +32,7 @@ public class PeerIdTests
         using var keys = KeyPair.FromSeed(new byte[32]);
         var bytes = keys.PeerId.Bytes.ToArray();
         bytes[position % 6] = value;
-        return bytes.AsSpan().SequenceEqual(keys.PeerId.Bytes.Span) == Reads(bytes) && !Reads(bytes.AsSpan(0, 37)) && !Reads([.. bytes, 0]) && !Reads([]);
+        return bytes.AsSpan().SequenceEqual(keys.PeerId.Bytes.Span) == CanParse(bytes) && !CanParse(bytes.AsSpan(0, 37)) && !CanParse([.. bytes, 0]) && !CanParse([]);
     }
 
     [Theory]
@@ -47,7 +47,7 @@ public class PeerIdTests
         Assert.False(PeerId.TryParse(text, out _));
     }
 
-    private static bool Reads(ReadOnlySpan<byte> bytes)
+    private static bool CanParse(ReadOnlySpan<byte> bytes)
     {
         try
         {

@@ -8,8 +8,8 @@ namespace Hyperspace.Tests.Loop;
 public class BrokenStreamTests
 {
     private const int Tokens = 200;
-    private const int Heard = 10;
-    private const decimal HeardCost = 0.000015m;
+    private const int ReceivedTokens = 10;
+    private const decimal ReceivedCost = 0.000015m;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [ThoroughFact]
@@ -21,14 +21,14 @@ public class BrokenStreamTests
         {
             var (pair, session) = (streaming.Pair, await streaming.Pair.BeginAsync(1m));
             await BreakAsync(streaming, session);
-            Assert.Equal(HeardCost, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
+            Assert.Equal(ReceivedCost, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
 
             var called = await pair.InvokeAsync(session, 1);
             Assert.True(called!["ok"]!.GetValue<bool>(), called.ToJsonString());
             var streamed = await streaming.StreamAsync(session, Tokens, ahead: 64, perVoucher: 32, maxCost: 0.1m);
             Assert.True(streamed["ok"]!.GetValue<bool>(), streamed.ToJsonString());
 
-            const decimal total = HeardCost + PaidPair.Price + (Tokens * 0.0000015m);
+            const decimal total = ReceivedCost + PaidPair.Price + (Tokens * 0.0000015m);
             Assert.Equal(total, (await pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>());
             Assert.Equal(
                 (total, total),
@@ -57,10 +57,10 @@ public class BrokenStreamTests
             // Exceeds the socket buffers. Otherwise, completion would be indistinguishable from cancellation.
             ["tokens"] = 1_000_000,
             ["padding"] = 1000,
-            ["holdAt"] = Heard,
+            ["holdAt"] = ReceivedTokens,
         };
         var stream = streaming.StreamAsync(session, Tokens, ahead: 64, perVoucher: 32, maxCost: 0.1m, ("params", parameters));
-        await pair.UntilAsync("the first tokens are paid", async () => (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent == HeardCost);
+        await pair.UntilAsync("the first tokens are paid", async () => (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent == ReceivedCost);
         pair.Proxy!.Cut();
         try
         {
@@ -72,10 +72,10 @@ public class BrokenStreamTests
         }
 
         await pair.UntilAsync("the session has recorded the cost of the stream", async () =>
-            (await pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>() == HeardCost
+            (await pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>() == ReceivedCost
         );
         gate.Open();
-        await streaming.Tool.GivenUp.WaitAsync(Timeout);
+        await streaming.Tool.Canceled.WaitAsync(Timeout);
     }
 
     private static async Task<decimal> OwedAsync(ChildPeer peer, ChildPeer other) =>

@@ -44,7 +44,7 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
         string? session = null;
         using var timeout = new CancellationTokenSource(Timeout);
         var died = victim.WaitForExitAsync(timeout.Token);
-        var life = LiveAsync(pair, id => session = id);
+        var life = RunLifecycleAsync(pair, id => session = id);
 
         // Exit code 137 (128 + SIGKILL) shows that the process died at the crash point and not from another cause.
         await Task.WhenAny(died, life.ContinueWith(_ => Task.Delay(TimeSpan.FromSeconds(1)), TaskScheduler.Default).Unwrap());
@@ -86,7 +86,7 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
     }
 
     /// <summary>Runs a channel's full lifecycle and returns the error messages. Failures caused by the crash are expected.</summary>
-    private static async Task<IReadOnlyList<string>> LiveAsync(PaidPair pair, Action<string> begun)
+    private static async Task<IReadOnlyList<string>> RunLifecycleAsync(PaidPair pair, Action<string> begun)
     {
         var payer = pair.Payer.Api;
         string? channel = null;

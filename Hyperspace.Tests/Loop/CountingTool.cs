@@ -20,7 +20,7 @@ internal sealed class CountingTool : IAsyncDisposable
     public int Served => Volatile.Read(ref _served);
 
     /// <summary>The number of served calls whose <c>number</c> parameter had already been served.</summary>
-    public int ServedAgain => Served - _numbers.Count;
+    public int DuplicatesServed => Served - _numbers.Count;
 
     /// <summary>The number of padding characters appended to each response.</summary>
     public int Padding { get; set; }
@@ -28,17 +28,17 @@ internal sealed class CountingTool : IAsyncDisposable
     public static async Task<CountingTool> StartAsync()
     {
         var tool = new CountingTool();
-        tool._app = await LoopbackSite.StartAsync(app => app.MapPost("/", async (HttpContext context, Asked asked) =>
+        tool._app = await LoopbackSite.StartAsync(app => app.MapPost("/", async (HttpContext context, ToolRequest request) =>
             {
                 if (tool._gate is { } gate)
                 {
                     await gate.PassAsync();
                 }
 
-                switch (tool._isBroken ? "broken" : asked.Fail)
+                switch (tool._isBroken ? "broken" : request.Fail)
                 {
                     case null:
-                        tool._numbers.TryAdd(asked.Number, true);
+                        tool._numbers.TryAdd(request.Number, true);
                         return Results.Text($"served {Interlocked.Increment(ref tool._served)}{new string('.', tool.Padding)}");
                     case TooLarge:
                         return Results.Text(new string('x', 5 * 1024 * 1024));
@@ -69,7 +69,7 @@ internal sealed class CountingTool : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
-    private sealed record Asked(string? Fail, int Number);
+    private sealed record ToolRequest(string? Fail, int Number);
 
     internal sealed class Gate : IDisposable
     {

@@ -54,7 +54,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             var before = storm.Runs.Count(run => run.IsAcknowledged);
             await Task.WhenAny(storming, Eventually.TrueAsync(() => storm.Runs.Count(run => run.IsAcknowledged) >= before + 5));
             await Task.Delay(TimeSpan.FromMilliseconds(random.Next(50, 700)));
-            var heard = Both(held, (await _observer.PullAsync(_victim, LearningStorm.TaskType)).Bullets);
+            var received = Merge(held, (await _observer.PullAsync(_victim, LearningStorm.TaskType)).Bullets);
             await stopped.CancelAsync();
             _victim.Kill();
             Assert.Equal(137, await _victim.WaitForExitAsync(CancellationToken.None));
@@ -66,10 +66,10 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             await StartAsync();
             await CheckAsync(storm);
             held = (await _observer.PullAsync(_victim, LearningStorm.TaskType)).Bullets;
-            Assert.Equal(held, Both(held, heard));
+            Assert.Equal(held, Merge(held, received));
             output.WriteLine(
-                $"round {round}: {storm.Deeds.Count(deed => deed.IsAcknowledged)} acknowledged "
-                    + $"({string.Join(", ", storm.Deeds.CountBy(deed => deed.Kind))}), {storm.Deeds.Count(deed => !deed.IsAcknowledged)} in flight; killed "
+                $"round {round}: {storm.Operations.Count(operation => operation.IsAcknowledged)} acknowledged "
+                    + $"({string.Join(", ", storm.Operations.CountBy(operation => operation.Kind))}), {storm.Operations.Count(operation => !operation.IsAcknowledged)} in flight; killed "
                     + $"after {killed.TotalSeconds:0.0} s, checked after {clock.Elapsed.TotalSeconds:0.0} s"
             );
         }
@@ -101,18 +101,18 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         Assert.True(runs.Count <= storm.Runs.Count());
 
         var own = LearnerFiles.Sums(copy, _victim.PeerId);
-        foreach (var vote in storm.Deeds.Where(deed => deed.Kind == "vote"))
+        foreach (var vote in storm.Operations.Where(operation => operation.Kind == "vote"))
         {
             Assert.InRange(Counted(own, vote), vote.IsAcknowledged ? 1 : 0, 1);
         }
 
         AssertRecount(storm, own);
-        foreach (var (capability, heard) in LearnerFiles.Sums(NeighboursData, _victim.PeerId))
+        foreach (var (capability, received) in LearnerFiles.Sums(NeighboursData, _victim.PeerId))
         {
             // The peer must persist data before it sends the data to other peers.
             Assert.True(
-                own.TryGetValue(capability, out var known) && (known.Outcomes > heard.Outcomes || Bytes(known).SequenceEqual(Bytes(heard))),
-                $"{capability}: the neighbor received {heard.Outcomes} outcomes, but {known?.Outcomes} are on disk."
+                own.TryGetValue(capability, out var known) && (known.Outcomes > received.Outcomes || Bytes(known).SequenceEqual(Bytes(received))),
+                $"{capability}: the neighbor received {received.Outcomes} outcomes, but {known?.Outcomes} are on disk."
             );
         }
     }
@@ -120,17 +120,17 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
     /// <summary>Checks the state that the peer reports after a restart.</summary>
     private async Task CheckAsync(LearningStorm storm)
     {
-        foreach (var rating in storm.Deeds.Where(deed => deed is { Kind: "rate", IsAcknowledged: true }))
+        foreach (var rating in storm.Operations.Where(operation => operation is { Kind: "rate", IsAcknowledged: true }))
         {
             var reputation = (await _victim.Api.CallAsync("reputation.get", new JsonObject { ["peerId"] = rating.Word }))!["reputation"]!.GetValue<double>();
             Assert.True(rating.Good ? reputation > 0.5 : reputation < 0.5, $"{rating.Word} has reputation {reputation} after a rating (positive: {rating.Good}).");
         }
 
         // Credits and outcomes of the latest runs may be delayed, but must not be lost.
-        await Eventually.SeenAsync(() => MissingAsync(storm), missing => missing is null, timeoutSeconds: 60);
+        await Eventually.PollAsync(() => FindMissingAsync(storm), missing => missing is null, timeoutSeconds: 60);
     }
 
-    private async Task<string?> MissingAsync(LearningStorm storm)
+    private async Task<string?> FindMissingAsync(LearningStorm storm)
     {
         var own = LearnerFiles.Sums(Data, _victim.PeerId);
         AssertRecount(storm, own);
@@ -139,36 +139,36 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             return $"The matrix has no outcome for run {unseen.Id}.";
         }
 
-        var said = await _observer.PullAsync(_victim, LearningStorm.TaskType);
-        foreach (var (id, evidence) in said.Bullets)
+        var reported = await _observer.PullAsync(_victim, LearningStorm.TaskType);
+        foreach (var (id, evidence) in reported.Bullets)
         {
             var credits = storm
                 .Runs.Where(run => run.Bullets.Contains(id))
-                .Concat(storm.Deeds.Where(deed => deed.Kind == "reflect" && IdOf(deed.Word) == id))
+                .Concat(storm.Operations.Where(operation => operation.Kind == "reflect" && IdOf(operation.Word) == id))
                 .ToList();
             foreach (
-                var (counted, deeds) in ((ulong, List<LearningStorm.Deed>)[])
-                    [(evidence.Helpful, credits.FindAll(deed => deed.Good)), (evidence.Harmful, credits.FindAll(deed => !deed.Good))]
+                var (counted, operations) in ((ulong, List<LearningStorm.Operation>)[])
+                    [(evidence.Helpful, credits.FindAll(operation => operation.Good)), (evidence.Harmful, credits.FindAll(operation => !operation.Good))]
             )
             {
-                Assert.True(counted <= (ulong)deeds.Count, $"Bullet {id} was credited {counted} times by only {deeds.Count} operations.");
-                if (counted < (ulong)deeds.Count(deed => deed.IsAcknowledged))
+                Assert.True(counted <= (ulong)operations.Count, $"Bullet {id} was credited {counted} times by only {operations.Count} operations.");
+                if (counted < (ulong)operations.Count(operation => operation.IsAcknowledged))
                 {
-                    return $"Bullet {id} was credited {counted} times, but {deeds.Count(deed => deed.IsAcknowledged)} operations were acknowledged.";
+                    return $"Bullet {id} was credited {counted} times, but {operations.Count(operation => operation.IsAcknowledged)} operations were acknowledged.";
                 }
             }
 
             Assert.Equal(0UL, evidence.Neutral);
         }
 
-        if (storm.Deeds.FirstOrDefault(deed => deed is { Kind: "reflect", IsAcknowledged: true } && !said.Bullets.ContainsKey(IdOf(deed.Word))) is { } unsaid)
+        if (storm.Operations.FirstOrDefault(operation => operation is { Kind: "reflect", IsAcknowledged: true } && !reported.Bullets.ContainsKey(IdOf(operation.Word))) is { } unreported)
         {
-            return $"'{unsaid.Word}' is not in the playbook.";
+            return $"'{unreported.Word}' is not in the playbook.";
         }
 
         foreach (var shown in storm.Runs.SelectMany(run => run.Exemplars.Select(id => (Id: id, run.IsAcknowledged))).GroupBy(shown => shown.Id))
         {
-            var retrieved = said.Exemplars.GetValueOrDefault(shown.Key);
+            var retrieved = reported.Exemplars.GetValueOrDefault(shown.Key);
             Assert.True(retrieved <= (ulong)shown.Count(), $"Exemplar {shown.Key} was credited {retrieved} times by only {shown.Count()} runs.");
             if (retrieved < (ulong)shown.Count(one => one.IsAcknowledged))
             {
@@ -184,22 +184,22 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
     {
         foreach (var (capability, sums) in own)
         {
-            var deeds = storm.Deeds.Where(deed => deed.Capability == capability).ToList();
-            Assert.All(deeds, deed => Assert.InRange(Counted(own, deed), 0, 1));
-            var counted = deeds.FindAll(deed => Counted(own, deed) == 1);
-            Assert.Equal(((ulong)counted.Count, (ulong)counted.Count(deed => deed.Good)), (sums.Outcomes, sums.Good));
+            var operations = storm.Operations.Where(operation => operation.Capability == capability).ToList();
+            Assert.All(operations, operation => Assert.InRange(Counted(own, operation), 0, 1));
+            var counted = operations.FindAll(operation => Counted(own, operation) == 1);
+            Assert.Equal(((ulong)counted.Count, (ulong)counted.Count(operation => operation.Good)), (sums.Outcomes, sums.Good));
         }
     }
 
-    private static int Counted(IReadOnlyDictionary<string, OutcomeSums> own, LearningStorm.Deed deed)
+    private static int Counted(IReadOnlyDictionary<string, OutcomeSums> own, LearningStorm.Operation operation)
     {
-        if (!own.TryGetValue(deed.Capability, out var sums) || sums.Terms.BinarySearch(deed.Term) is not (>= 0 and var at))
+        if (!own.TryGetValue(operation.Capability, out var sums) || sums.Terms.BinarySearch(operation.Term) is not (>= 0 and var at))
         {
             return 0;
         }
 
-        Assert.Equal(0u, deed.Good ? sums.BadCounts[at] : sums.GoodCounts[at]);
-        return (int)(deed.Good ? sums.GoodCounts[at] : sums.BadCounts[at]);
+        Assert.Equal(0u, operation.Good ? sums.BadCounts[at] : sums.GoodCounts[at]);
+        return (int)(operation.Good ? sums.GoodCounts[at] : sums.BadCounts[at]);
     }
 
     private static string IdOf(string sentence) => PlaybookRules.ComputeBulletId(LearningStorm.TaskType, PlaybookSections.Insights, sentence);
@@ -207,6 +207,6 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
     private static byte[] Bytes(OutcomeSums sums) => Google.Protobuf.MessageExtensions.ToByteArray(sums.ToWire(""));
 
     /// <summary>Merges two sets of counters as a neighbor does, by taking the maximum of each counter.</summary>
-    private static Dictionary<string, BulletEvidence> Both(Dictionary<string, BulletEvidence> before, Dictionary<string, BulletEvidence> now) =>
+    private static Dictionary<string, BulletEvidence> Merge(Dictionary<string, BulletEvidence> before, Dictionary<string, BulletEvidence> now) =>
         before.Keys.Union(now.Keys).ToDictionary(id => id, id => before.GetValueOrDefault(id).Max(now.GetValueOrDefault(id)), StringComparer.Ordinal);
 }

@@ -22,7 +22,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
     {
         // The model tags no bullets. A run that the model reflects on therefore counts as neutral, and a run that is judged by its outcome counts as helpful.
         _model = await StubModel.StartAsync();
-        (_model.Turns, _model.Says) = (_turns, _ => """{"tags":[],"insights":[]}""");
+        (_model.ResponseGate, _model.ResponseText) = (_turns, _ => """{"tags":[],"insights":[]}""");
         await StartAsync();
     }
 
@@ -117,7 +117,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
 
     private async Task UntilCountedAsync(BulletEvidence evidence)
     {
-        Assert.Equal(evidence, await Eventually.SeenAsync(CountedAsync, counted => counted.Total >= evidence.Total, timeoutSeconds: 60));
+        Assert.Equal(evidence, await Eventually.PollAsync(CountedAsync, counted => counted.Total >= evidence.Total, timeoutSeconds: 60));
     }
 
     private async Task<BulletEvidence> CountedAsync() =>

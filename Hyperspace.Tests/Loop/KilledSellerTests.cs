@@ -14,7 +14,7 @@ public class KilledSellerTests(PaidPairFixture fixture)
     {
         var pair = await fixture.ReadyAsync();
         var (session, served, spent) = (await pair.BeginAsync(1), pair.Tool.Served, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
-        await pair.KillOwingAnswerAsync(session, 1, "once");
+        await pair.KillPayeeBeforeResponseAsync(session, 1, "once");
         await RestartAsync(pair);
 
         var answer = await pair.RepeatAsync(session, 1, "once");
@@ -32,7 +32,7 @@ public class KilledSellerTests(PaidPairFixture fixture)
     {
         await using var pair = await PaidPair.StartAsync();
         var session = await pair.BeginAsync(1);
-        await pair.KillOwingAnswerAsync(session, 1, "once");
+        await pair.KillPayeeBeforeResponseAsync(session, 1, "once");
         await RestartAsync(pair);
         await pair.Payee.Api.CallAsync("tool.price", new JsonObject { ["name"] = "count", ["price"] = 0 });
 
@@ -54,7 +54,7 @@ public class KilledSellerTests(PaidPairFixture fixture)
         var first = pair.InvokeAsync(session, 1, key: "once");
         await gate.Reached;
         pair.Payee.Kill();
-        await PaidPair.GiveUpAsync(first);
+        await PaidPair.WaitForFailureAsync(first);
         await RestartAsync(pair);
 
         var answer = await pair.RepeatAsync(session, 1, "once");

@@ -29,18 +29,18 @@ internal sealed class LearningStorm(string provider)
 
     private int _words;
 
-    public ConcurrentQueue<Deed> Deeds { get; } = new();
+    public ConcurrentQueue<Operation> Operations { get; } = new();
 
     /// <summary>The run operations, each with its outcome and the context that it received.</summary>
-    public IEnumerable<Deed> Runs => Deeds.Where(deed => deed.Kind == "run");
+    public IEnumerable<Operation> Runs => Operations.Where(operation => operation.Kind == "run");
 
     /// <summary>Sends operations until the peer is stopped. Throws if the running peer rejects an operation.</summary>
     public Task RunAsync(ChildPeer peer, CancellationToken stopped) =>
         Task.WhenAll([
-            .. Enumerable.Range(0, Runners).Select(i => UntilGoneAsync(async () => await RunOnceAsync(peer, i, stopped), stopped)),
-            UntilGoneAsync(async () => await VoteAsync(peer, stopped), stopped),
-            UntilGoneAsync(async () => await ReflectAsync(peer, stopped), stopped),
-            UntilGoneAsync(async () => await RateAsync(peer, stopped), stopped),
+            .. Enumerable.Range(0, Runners).Select(i => RepeatUntilStoppedAsync(async () => await RunOnceAsync(peer, i, stopped), stopped)),
+            RepeatUntilStoppedAsync(async () => await VoteAsync(peer, stopped), stopped),
+            RepeatUntilStoppedAsync(async () => await ReflectAsync(peer, stopped), stopped),
+            RepeatUntilStoppedAsync(async () => await RateAsync(peer, stopped), stopped),
         ]);
 
     /// <summary>Seeds the peer's playbook with the sentences that runs receive as context.</summary>
@@ -69,14 +69,14 @@ internal sealed class LearningStorm(string provider)
         )!;
         var capability = $"{provider}/run{number % Capabilities}";
         var reward = runner == 0 ? number / 2 % 2 : 1;
-        var deed = new Deed("run", word)
+        var operation = new Operation("run", word)
         {
             Capability = capability,
             Good = reward == 1,
             Bullets = [.. context["bullets"]!.AsArray().Select(bullet => bullet!["id"]!.GetValue<string>())],
             Exemplars = [.. context["exemplars"]!.AsArray().Select(run => run!["trajectoryId"]!.GetValue<string>())],
         };
-        await DoAsync(deed, async () => deed.Id = (
+        await DoAsync(operation, async () => operation.Id = (
                 await peer.Api.CallAsync(
                     "selfImproving.recordTrajectory",
                     new JsonObject
@@ -102,14 +102,14 @@ internal sealed class LearningStorm(string provider)
     private Task VoteAsync(ChildPeer peer, CancellationToken stopped)
     {
         var (word, number) = Word();
-        var deed = new Deed("vote", word) { Capability = $"{provider}/vote{number % Capabilities}", Good = number % 3 > 0 };
-        return DoAsync(deed, () => peer.Api.CallAsync(
+        var operation = new Operation("vote", word) { Capability = $"{provider}/vote{number % Capabilities}", Good = number % 3 > 0 };
+        return DoAsync(operation, () => peer.Api.CallAsync(
                 "matrix.feedback",
                 new JsonObject
                 {
-                    ["id"] = deed.Capability,
+                    ["id"] = operation.Capability,
                     ["query"] = word,
-                    ["vote"] = deed.Good ? 1 : -1,
+                    ["vote"] = operation.Good ? 1 : -1,
                 },
                 stopped
             ));
@@ -124,7 +124,7 @@ internal sealed class LearningStorm(string provider)
     }
 
     private Task ReflectAsync(ChildPeer peer, string sentence, string? execution, CancellationToken stopped) =>
-        DoAsync(new Deed("reflect", sentence) { Good = true }, () => peer.Api.CallAsync(
+        DoAsync(new Operation("reflect", sentence) { Good = true }, () => peer.Api.CallAsync(
                 "learning.reflect",
                 new JsonObject
                 {
@@ -139,19 +139,19 @@ internal sealed class LearningStorm(string provider)
     private async Task RateAsync(ChildPeer peer, CancellationToken stopped)
     {
         using var keys = KeyPair.Generate();
-        var deed = new Deed("rate", keys.PeerId.ToString()) { Good = Word().Number % 2 == 0 };
-        await DoAsync(deed, () => peer.Api.CallAsync("reputation.rate", new JsonObject { ["peerId"] = deed.Word, ["value"] = deed.Good ? 1 : -1 }, stopped));
+        var operation = new Operation("rate", keys.PeerId.ToString()) { Good = Word().Number % 2 == 0 };
+        await DoAsync(operation, () => peer.Api.CallAsync("reputation.rate", new JsonObject { ["peerId"] = operation.Word, ["value"] = operation.Good ? 1 : -1 }, stopped));
         await Task.Delay(TimeSpan.FromMilliseconds(20), stopped);
     }
 
-    private async Task DoAsync(Deed deed, Func<Task> call)
+    private async Task DoAsync(Operation operation, Func<Task> call)
     {
-        Deeds.Enqueue(deed);
+        Operations.Enqueue(operation);
         await call();
-        deed.IsAcknowledged = true;
+        operation.IsAcknowledged = true;
     }
 
-    private static async Task UntilGoneAsync(Func<Task> work, CancellationToken stopped)
+    private static async Task RepeatUntilStoppedAsync(Func<Task> work, CancellationToken stopped)
     {
         try
         {
@@ -174,7 +174,7 @@ internal sealed class LearningStorm(string provider)
     }
 
     /// <summary>A write that the agent sent to the peer.</summary>
-    internal sealed record Deed(string Kind, string Word)
+    internal sealed record Operation(string Kind, string Word)
     {
         public string Capability { get; init; } = "";
 

@@ -38,10 +38,10 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
                 })
         );
         await done.CancelAsync();
-        var looks = await watching;
+        var polls = await watching;
 
         var outcomes = results.GroupBy(r => r).ToDictionary(g => g.Key, g => g.Count());
-        output.WriteLine($"{string.Join(", ", outcomes.Select(o => $"{o.Value} {o.Key}"))}; the budget was polled {looks} times");
+        output.WriteLine($"{string.Join(", ", outcomes.Select(o => $"{o.Value} {o.Key}"))}; the budget was polled {polls} times");
         Assert.Equal(new Dictionary<string, int> { ["ok"] = 100, ["BUDGET_EXCEEDED"] = 900 }, outcomes);
         Assert.Equal(served + 100, pair.Tool.Served);
         var budget = (await pair.SessionAsync(session))["budget"]!;
@@ -155,16 +155,16 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
 
     private static async Task<int> WatchBudgetAsync(PaidPair pair, string session, CancellationToken done)
     {
-        var looks = 0;
+        var polls = 0;
         while (!done.IsCancellationRequested)
         {
             var budget = (await pair.SessionAsync(session))["budget"]!;
             decimal Field(string name) => budget[name]!.GetValue<decimal>();
             Assert.True(Field("spent") + Field("reserved") <= Field("max"), $"over budget: {budget.ToJsonString()}");
             Assert.Equal(Field("max"), Field("spent") + Field("reserved") + Field("remaining"));
-            looks++;
+            polls++;
         }
 
-        return looks;
+        return polls;
     }
 }

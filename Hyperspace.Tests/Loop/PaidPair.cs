@@ -158,7 +158,7 @@ internal sealed class PaidPair : IAsyncDisposable
     /// Makes a paid call whose response is never delivered. The payer times out while the tool runs, and the payee is killed immediately after it journals the
     /// tool's result.
     /// </summary>
-    public async Task KillOwingAnswerAsync(string sessionId, int number, string key)
+    public async Task KillPayeeBeforeResponseAsync(string sessionId, int number, string key)
     {
         using var gate = Tool.Close();
 
@@ -166,7 +166,7 @@ internal sealed class PaidPair : IAsyncDisposable
         for (var timeoutMs = 1_000; !gate.IsReached; timeoutMs *= 2)
         {
             Assert.True(timeoutMs < 60_000, "The call did not reach the tool.");
-            await GiveUpAsync(InvokeAsync(sessionId, number, timeoutMs, key: key));
+            await WaitForFailureAsync(InvokeAsync(sessionId, number, timeoutMs, key: key));
         }
 
         Payee.CrashAt("payee.delivered");
@@ -176,7 +176,7 @@ internal sealed class PaidPair : IAsyncDisposable
     }
 
     /// <summary>Waits for a call to fail or time out.</summary>
-    public static async Task GiveUpAsync(Task<JsonNode?> call)
+    public static async Task WaitForFailureAsync(Task<JsonNode?> call)
     {
         try
         {
@@ -218,7 +218,7 @@ internal sealed class PaidPair : IAsyncDisposable
             .Where(c => c!["side"]!.GetValue<string>() == side)
             .Sum(c => c!["callRefunds"]!.GetValue<decimal>() + (and is null ? 0 : c[and]!.GetValue<decimal>()));
 
-    public Task UntilAsync(string what, Func<Task<bool>> holds) => Eventually.TrueOfAsync(what, holds, (nameof(Payer), Payer), (nameof(Payee), Payee));
+    public Task UntilAsync(string what, Func<Task<bool>> holds) => Eventually.TrueWithLogsAsync(what, holds, (nameof(Payer), Payer), (nameof(Payee), Payee));
 
     public async ValueTask DisposeAsync()
     {

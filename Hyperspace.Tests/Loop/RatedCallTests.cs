@@ -21,13 +21,13 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
     [ThoroughFact]
     public async Task Paid_call_is_rated_by_its_receipt_and_a_later_rating_replaces_the_earlier_one()
     {
-        using var heard = await RatingListener.StartAsync(_pair.Payee);
+        using var listener = await RatingListener.StartAsync(_pair.Payee);
         var session = await _pair.BeginAsync(0.1m);
         var receipt = (await _pair.InvokeAsync(session, 1))!["receipt"]!;
         var requestId = receipt["requestId"]!.GetValue<string>();
 
         // The payer rates the successful call automatically, once a minute.
-        var (first, envelope) = await heard.NextAsync();
+        var (first, envelope) = await listener.NextAsync();
         Assert.Equal(
             (_pair.Payee.PeerId, _pair.Payer.PeerId, requestId, 1.0, 1_000UL),
             (first.Ratee, first.Rater, first.Entry.ReceiptId, first.Entry.Value, first.Entry.PaidMicroUnits)
@@ -40,7 +40,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
                 (_pair.Payee.PeerId, 1, 1),
                 (rated["peers"]![0]!.GetValue<string>(), rated["peers"]!.AsArray().Count, rated["gossiped"]!.GetValue<int>())
             );
-            var (next, _) = await heard.NextAsync();
+            var (next, _) = await listener.NextAsync();
             Assert.Equal((requestId, value), (next.Entry.ReceiptId, next.Entry.Value));
             Assert.True(next.Entry.Stamp > first.Entry.Stamp);
         }
@@ -55,18 +55,18 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
         Assert.Equal(explained["reputation"]!.GetValue<double>(), standing["reputation"]!.GetValue<double>());
         Assert.Null(standing["reasons"]);
 
-        await NobodyElseMayUseTheReceiptAsync(envelope, requestId);
+        await AssertOnlyPayerCanUseReceiptAsync(envelope, requestId);
     }
 
     [Fact]
     public async Task Invalid_rating_is_refused_with_a_remedy()
     {
         var session = await _pair.BeginAsync(0.1m);
-        await RefusedAsync("requestId", "req_nobody", "peerId");
-        await RefusedAsync("sessionId", session, "peerId");
-        await RefusedAsync("peerId", _pair.Payer.PeerId, "itself");
-        await RefusedAsync("peerId", Cid(_pair.Payer.PeerId), "itself");
-        await RefusedAsync("peerId", "12D3KooWNobody", "node.peers");
+        await AssertRefusedAsync("requestId", "req_nobody", "peerId");
+        await AssertRefusedAsync("sessionId", session, "peerId");
+        await AssertRefusedAsync("peerId", _pair.Payer.PeerId, "itself");
+        await AssertRefusedAsync("peerId", Cid(_pair.Payer.PeerId), "itself");
+        await AssertRefusedAsync("peerId", "12D3KooWNobody", "node.peers");
         var refusal = await Assert.ThrowsAsync<CommandException>(() => _pair.Payer.Api.CallAsync("reputation.rate", new JsonObject { ["value"] = 1 }));
         Assert.Contains("exactly one", refusal.Message, StringComparison.Ordinal);
 
@@ -76,7 +76,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
         Assert.True((await CallAsync("reputation.get", ("peerId", Stranger)))["reputation"]!.GetValue<double>() > 0.5);
     }
 
-    private async Task NobodyElseMayUseTheReceiptAsync(byte[] envelope, string requestId)
+    private async Task AssertOnlyPayerCanUseReceiptAsync(byte[] envelope, string requestId)
     {
         // The payee knows the request ID, but the receipt belongs to the payer.
         var refusal = await Assert.ThrowsAsync<CommandException>(() =>
@@ -87,7 +87,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
         // A rating that a third party signs with an intercepted receipt is also rejected.
         var receipt = Rating.Parser.ParseFrom(SignedEnvelope.Open(envelope, DateTimeOffset.UtcNow, out _)!.Payload.Span).Receipt;
         var forged = Ratings.Seal(
-            RatingsTests.Who(7),
+            RatingsTests.CreateIdentity(7),
             Ratings.ReadReceipt(receipt.Memory, out _)!,
             1,
             new HybridTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), 0)
@@ -98,16 +98,16 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
         Assert.Equal(ErrorCodes.BadEnvelope, refusal.Code);
     }
 
-    private async Task RefusedAsync(string by, string whom, string says)
+    private async Task AssertRefusedAsync(string by, string target, string expectedText)
     {
-        var refusal = await Assert.ThrowsAsync<CommandException>(() => RateAsync(by, whom, 1));
+        var refusal = await Assert.ThrowsAsync<CommandException>(() => RateAsync(by, target, 1));
         Assert.Equal(ErrorCodes.InvalidParams, refusal.Code);
-        Assert.Contains(says, refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(expectedText, refusal.Message, StringComparison.Ordinal);
     }
 
     private static string Cid(string peerId) => "b" + Base32.Rfc4648.Encode([1, 0x72, .. PeerId.Parse(peerId).Bytes.Span]).ToLowerInvariant();
 
-    private Task<JsonNode> RateAsync(string by, string whom, double value) => CallAsync("reputation.rate", (by, whom), ("value", value));
+    private Task<JsonNode> RateAsync(string by, string target, double value) => CallAsync("reputation.rate", (by, target), ("value", value));
 
     private async Task<JsonNode> CallAsync(string method, params (string Name, JsonNode Value)[] parameters) =>
         (await _pair.Payer.Api.CallAsync(method, new JsonObject(parameters.Select(p => KeyValuePair.Create(p.Name, (JsonNode?)p.Value)))))!;

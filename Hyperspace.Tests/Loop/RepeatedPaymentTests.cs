@@ -83,7 +83,7 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
     {
         var pair = await fixture.ReadyAsync();
         var (session, refunds) = (await pair.BeginAsync(1), await PaidPair.RefundsAsync(pair.Payee, "payee"));
-        var heard = await PaidPair.RefundsAsync(pair.Payer, "payer");
+        var payerRefunds = await PaidPair.RefundsAsync(pair.Payer, "payer");
         using var gate = pair.Tool.Close();
         var call = pair.InvokeAsync(session, 1, fail: "status");
         await gate.Reached;
@@ -95,7 +95,7 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
         await pair.UntilAsync("the provider has refunded the call", async () =>
             await PaidPair.RefundsAsync(pair.Payee, "payee") == refunds + PaidPair.Price
         );
-        await pair.UntilAsync("the buyer has recorded the refund", async () => await PaidPair.RefundsAsync(pair.Payer, "payer") >= heard + PaidPair.Price);
+        await pair.UntilAsync("the buyer has recorded the refund", async () => await PaidPair.RefundsAsync(pair.Payer, "payer") >= payerRefunds + PaidPair.Price);
     }
 
     private static async Task RestartPayerAsync(PaidPair pair)

@@ -14,12 +14,12 @@ public sealed class StreamRatingTests : IAsyncLifetime
     [ThoroughFact]
     public async Task Stream_is_rated_by_a_receipt_for_its_cost_even_when_it_ends_at_its_limit()
     {
-        using var heard = await RatingListener.StartAsync(_streaming.Pair.Payee);
+        using var listener = await RatingListener.StartAsync(_streaming.Pair.Payee);
         var session = await _streaming.Pair.BeginAsync(1m);
         var whole = await _streaming.StreamAsync(session, tokens: 501, ahead: 64, perVoucher: 32, maxCost: 0.1m);
 
         // The payer rates the stream automatically, once a minute.
-        var (rating, _) = await heard.NextAsync();
+        var (rating, _) = await listener.NextAsync();
         Assert.Equal(
             (RequestOf(whole), 752UL, 1.0, _streaming.Pair.Payee.PeerId),
             (rating.Entry.ReceiptId, rating.Entry.PaidMicroUnits, rating.Entry.Value, rating.Ratee)
@@ -32,7 +32,7 @@ public sealed class StreamRatingTests : IAsyncLifetime
         {
             var rated = await _streaming.Pair.Payer.Api.CallAsync("reputation.rate", new JsonObject { ["requestId"] = RequestOf(stream), ["value"] = 0.5 });
             Assert.Equal((_streaming.Pair.Payee.PeerId, 1), (rated!["peers"]![0]!.GetValue<string>(), rated["gossiped"]!.GetValue<int>()));
-            (rating, _) = await heard.NextAsync();
+            (rating, _) = await listener.NextAsync();
             Assert.Equal((RequestOf(stream), micros, 0.5), (rating.Entry.ReceiptId, rating.Entry.PaidMicroUnits, rating.Entry.Value));
         }
 

@@ -39,7 +39,7 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
         Assert.Contains("BUDGET_EXCEEDED", result["error"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.Equal((100, 0.00015m), (result["tokens"]!.GetValue<int>(), result["cost"]!.GetValue<decimal>()));
         // The tool sends only enough to fill the socket buffers, not the full gigabyte.
-        Assert.InRange(streaming.Tool.SentOf(Endless), 100, 100_000);
+        Assert.InRange(streaming.Tool.GetSentCount(Endless), 100, 100_000);
         Assert.Equal(0.00015m, (await _pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>());
 
         // The channel's remaining balance is available for the next payment.
@@ -82,8 +82,8 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
         Assert.Equal("INVALID_PARAMS", refused.Code);
         Assert.Equal(0.000015m, (await _pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>());
 
-        var dearer = await streaming.StreamAsync(session, 10, 20, 10, 0.1m, ("toolId", id), ("maxPrice", 0.000003m), ("perTokens", 1));
-        Assert.Equal(0.00003m, dearer["cost"]!.GetValue<decimal>());
+        var repriced = await streaming.StreamAsync(session, 10, 20, 10, 0.1m, ("toolId", id), ("maxPrice", 0.000003m), ("perTokens", 1));
+        Assert.Equal(0.00003m, repriced["cost"]!.GetValue<decimal>());
     }
 
     [ThoroughFact]

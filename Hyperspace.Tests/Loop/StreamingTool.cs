@@ -10,7 +10,7 @@ internal sealed class StreamingTool : IAsyncDisposable
 {
     private WebApplication _app = null!;
     private readonly ConcurrentDictionary<int, long> _sent = new();
-    private readonly TaskCompletionSource _givenUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _canceled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile CountingTool.Gate? _gate;
 
     private StreamingTool() { }
@@ -18,10 +18,10 @@ internal sealed class StreamingTool : IAsyncDisposable
     public Uri Url => new(_app.Urls.First());
 
     /// <summary>Returns the total number of tokens sent by all streams that requested the given length.</summary>
-    public long SentOf(int tokens) => _sent.GetValueOrDefault(tokens);
+    public long GetSentCount(int tokens) => _sent.GetValueOrDefault(tokens);
 
     /// <summary>A task that completes when the client cancels a paused stream.</summary>
-    public Task GivenUp => _givenUp.Task;
+    public Task Canceled => _canceled.Task;
 
     /// <summary>Pauses each stream at the token given by its <c>holdAt</c> parameter until the returned gate is opened.</summary>
     public CountingTool.Gate Close() => _gate = new CountingTool.Gate();
@@ -29,31 +29,31 @@ internal sealed class StreamingTool : IAsyncDisposable
     public static async Task<StreamingTool> StartAsync()
     {
         var tool = new StreamingTool();
-        tool._app = await LoopbackSite.StartAsync(app => app.MapPost("/", async (HttpContext context, Wanted wanted) =>
+        tool._app = await LoopbackSite.StartAsync(app => app.MapPost("/", async (HttpContext context, StreamRequest request) =>
             {
                 context.Response.ContentType = "text/event-stream";
-                for (var i = 0; i < wanted.Tokens; i++)
+                for (var i = 0; i < request.Tokens; i++)
                 {
-                    if (i == wanted.CutAfter)
+                    if (i == request.CutAfter)
                     {
                         context.Abort();
                         return;
                     }
 
-                    if (i == wanted.HoldAt)
+                    if (i == request.HoldAt)
                     {
-                        context.RequestAborted.Register(() => tool._givenUp.TrySetResult());
+                        context.RequestAborted.Register(() => tool._canceled.TrySetResult());
                         await tool._gate!.PassAsync().WaitAsync(context.RequestAborted);
                     }
 
                     // Writes to a closed connection succeed until the abort is signaled, but the flush result shows that the reader is gone.
-                    var token = Encoding.UTF8.GetBytes($"data: t{i} {new string('.', wanted.Padding)}\n\n");
+                    var token = Encoding.UTF8.GetBytes($"data: t{i} {new string('.', request.Padding)}\n\n");
                     if ((await context.Response.BodyWriter.WriteAsync(token, context.RequestAborted)).IsCompleted)
                     {
                         return;
                     }
 
-                    tool._sent.AddOrUpdate(wanted.Tokens, 1, (_, sent) => sent + 1);
+                    tool._sent.AddOrUpdate(request.Tokens, 1, (_, sent) => sent + 1);
                 }
 
                 await context.Response.WriteAsync("data: [DONE]\n\n", context.RequestAborted);
@@ -64,5 +64,5 @@ internal sealed class StreamingTool : IAsyncDisposable
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
     /// <summary>The tool's request parameters.</summary>
-    internal sealed record Wanted(int Tokens, int Padding, int CutAfter = -1, int HoldAt = -1);
+    internal sealed record StreamRequest(int Tokens, int Padding, int CutAfter = -1, int HoldAt = -1);
 }

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Tests.Matrix;
 
 /// <summary>Tests the content and timing of the reports on matrix authors that are sent to the reputation actor.</summary>
-public class AuthorComparisonActorTests : PatientTestKit
+public class AuthorComparisonActorTests : LongTimeoutTestKit
 {
     private static readonly IReadOnlyList<Replay> Own = [new("author", 3, 1)];
 

@@ -28,7 +28,7 @@ public sealed class AuthorComparisonTests
         using var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null);
         foreach (var author in Enumerable.Range(0, 8))
         {
-            Tell(state, $"author{author}", runs: author < 2 ? 600 : 60, seed: author, lies: author < 2);
+            RecordOutcomes(state, $"author{author}", runs: author < 2 ? 600 : 60, seed: author, lies: author < 2);
         }
 
         Assert.Empty(state.Replay());
@@ -49,11 +49,11 @@ public sealed class AuthorComparisonTests
             state.Learn($"other/tool{kind}", query, good: true, []);
         }
 
-        Tell(state, "sleeper", runs: 500, seed: 1, lies: false);
+        RecordOutcomes(state, "sleeper", runs: 500, seed: 1, lies: false);
         state.ReplayRecent();
         for (var i = 0; i < 3; i++)
         {
-            Tell(state, "sleeper", runs: 70, seed: 2 + i, lies: true);
+            RecordOutcomes(state, "sleeper", runs: 70, seed: 2 + i, lies: true);
             state.ReplayRecent();
         }
 
@@ -68,7 +68,7 @@ public sealed class AuthorComparisonTests
         return ($"w{kind}x{random.Next(6)} w{kind}x{random.Next(6)} z{random.Next(6)}", kind);
     }
 
-    private static void Tell(MatrixState state, string author, int runs, int seed, bool lies)
+    private static void RecordOutcomes(MatrixState state, string author, int runs, int seed, bool lies)
     {
         var random = new Random(seed);
         for (var i = 0; i < runs; i++)

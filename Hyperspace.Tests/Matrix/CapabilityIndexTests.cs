@@ -13,7 +13,7 @@ public sealed class CapabilityIndexTests : IDisposable
     public void Keyword_search_matches_names_descriptions_and_tags()
     {
         using var store = MatrixStore.Open(null, out _);
-        var index = Filled(store);
+        var index = CreateIndex(store);
         Assert.Equal("p/airQualityForecast", index.SearchLexical("what is the quality of the air")[0].Capability);
         Assert.Equal("p/cook", index.SearchLexical("recipes for soups")[0].Capability);
         Assert.Equal("p/skill/negotiate", index.SearchLexical("bargaining")[0].Capability);
@@ -31,7 +31,7 @@ public sealed class CapabilityIndexTests : IDisposable
             // // 3 descriptions contain "kindly", about 300 "quick" and 1,650 "translate". Only one has both "quick" and "translate", and none has both
             // "kindly" and "translate".
             index.Put(
-                Of($"p/{i}", $"n{i}", (i % 2200 == 1 ? "kindly " : "") + (i % 22 == 3 || i == 4 ? "quick " : "") + (i % 4 == 0 ? "translate" : "cook")),
+                CreateCapability($"p/{i}", $"n{i}", (i % 2200 == 1 ? "kindly " : "") + (i % 22 == 3 || i == 4 ? "quick " : "") + (i % 4 == 0 ? "translate" : "cook")),
                 100
             );
         }
@@ -54,7 +54,7 @@ public sealed class CapabilityIndexTests : IDisposable
     public void Fuzzy_search_matches_a_misspelled_word()
     {
         using var store = MatrixStore.Open(null, out _);
-        var index = Filled(store);
+        var index = CreateIndex(store);
         Assert.Empty(index.SearchLexical("negotation"));
         Assert.Equal("p/skill/negotiate", index.SearchNGrams("negotation")[0].Capability);
         Assert.Empty(index.SearchNGrams(""));
@@ -74,10 +74,10 @@ public sealed class CapabilityIndexTests : IDisposable
     {
         using (var store = MatrixStore.Open(_directory, out _))
         {
-            var index = Filled(store);
-            index.Put(Of("p/cook", "cook", "Bakes bread now.") with { Tags = ["kitchen"] }, 100);
+            var index = CreateIndex(store);
+            index.Put(CreateCapability("p/cook", "cook", "Bakes bread now.") with { Tags = ["kitchen"] }, 100);
             index.Remove("p/airQualityForecast");
-            index.Put(Of("p/late", "late", "Expires soon."), 5);
+            index.Put(CreateCapability("p/late", "late", "Expires soon."), 5);
             index.Expire(50);
             store.Commit();
         }
@@ -92,7 +92,7 @@ public sealed class CapabilityIndexTests : IDisposable
         Assert.Empty(loaded.SearchLexical("soup"));
         Assert.Empty(loaded.SearchLexical("quality"));
         Assert.Empty(loaded.SearchLexical("expires"));
-        loaded.Put(Of("p/new", "new", "Takes a free place."), 100);
+        loaded.Put(CreateCapability("p/new", "new", "Takes a free place."), 100);
         Assert.Equal(3, loaded.Count);
     }
 
@@ -100,7 +100,7 @@ public sealed class CapabilityIndexTests : IDisposable
     public void Renewed_capability_outlives_its_first_expiry_even_after_a_restart()
     {
         const long Minute = 60_000;
-        var cook = Of("p/cook", "cook", "Bakes bread.");
+        var cook = CreateCapability("p/cook", "cook", "Bakes bread.");
         using (var store = MatrixStore.Open(_directory, out _))
         {
             var index = new CapabilityIndex(store);
@@ -145,9 +145,9 @@ public sealed class CapabilityIndexTests : IDisposable
         // // After a restart, each provider has the same entries.
         var loaded = new CapabilityIndex(store, "me", capacity: 8);
         Assert.Equal(index.Ids.Order(StringComparer.Ordinal), loaded.Ids.Order(StringComparer.Ordinal));
-        Assert.True(loaded.Put(Of("me/0", "0", "Cooks.") with { PeerId = "me" }, 100));
+        Assert.True(loaded.Put(CreateCapability("me/0", "0", "Cooks.") with { PeerId = "me" }, 100));
 
-        bool Put(string id) => index.Put(Of(id, id.Split('/')[1], "Cooks.") with { PeerId = id.Split('/')[0] }, 100);
+        bool Put(string id) => index.Put(CreateCapability(id, id.Split('/')[1], "Cooks.") with { PeerId = id.Split('/')[0] }, 100);
         static IEnumerable<string> Ids(string peer, int count) => Enumerable.Range(0, count).Select(i => $"{peer}/{i}");
     }
 
@@ -193,13 +193,13 @@ public sealed class CapabilityIndexTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    private static Capability Of(string id, string name, string description) => new(id, "tool", name, description, [], "p");
+    private static Capability CreateCapability(string id, string name, string description) => new(id, "tool", name, description, [], "p");
 
-    private static CapabilityIndex Filled(MatrixStore store)
+    private static CapabilityIndex CreateIndex(MatrixStore store)
     {
         var index = new CapabilityIndex(store);
-        index.Put(Of("p/airQualityForecast", "airQualityForecast", "Get the 2-day outlook for any zip code."), 100);
-        index.Put(Of("p/cook", "cook", "A recipe for every soup."), 100);
+        index.Put(CreateCapability("p/airQualityForecast", "airQualityForecast", "Get the 2-day outlook for any zip code."), 100);
+        index.Put(CreateCapability("p/cook", "cook", "A recipe for every soup."), 100);
         index.Put(new Capability("p/skill/negotiate", "skill", "negotiate", "Negotiation of prices.", ["bargaining"], "p"), 100);
         return index;
     }

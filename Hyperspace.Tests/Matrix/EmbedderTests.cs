@@ -29,7 +29,7 @@ public class EmbedderTests
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(5, embedder: new ModelEndpoint(wire, new Uri(stub.Url, path), "stub", null));
         alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
-        var hits = await Eventually.SeenAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
+        var hits = await Eventually.PollAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
         Assert.Equal("umbrella", hits[0].Capability.Name);
         Assert.Contains("semantically similar", hits[0].Why, StringComparison.Ordinal);
         Assert.Equal("umbrella", (await alice.SearchAsync("i, jane@example.com, am wet"))[0].Capability.Name);
@@ -51,7 +51,7 @@ public class EmbedderTests
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(5, embedder: new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "stub", null));
         alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", new string('x', 3000)), Tool("poison", "Kills them.")], DateTimeOffset.MaxValue));
-        var hits = await Eventually.SeenAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
+        var hits = await Eventually.PollAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
         Assert.Equal(["umbrella"], hits.Select(h => h.Capability.Name));
     }
 

@@ -82,7 +82,7 @@ public class MatrixActorTests
         await using var alice = await mesh.JoinAsync(1);
         Offer(alice);
         await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, $"send the weather to {Secret}", 1));
-        var published = await Eventually.SeenAsync(
+        var published = await Eventually.PollAsync(
             () => Task.FromResult(mesh.Published.Where(p => p.Topic == Topics.MatrixFeedback).ToList()),
             votes => votes.Count > 0
         );
@@ -127,7 +127,7 @@ public class MatrixActorTests
 
         // // Votes are published in order. If this vote is the first to be published, none of the votes on local capabilities was.
         await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
-        var published = await Eventually.SeenAsync(
+        var published = await Eventually.PollAsync(
             () => Task.FromResult(mesh.Published.Where(p => p.Topic == Topics.MatrixFeedback).ToList()),
             votes => votes.Count > 0
         );
@@ -168,5 +168,5 @@ public class MatrixActorTests
     }
 
     private static Task EventuallyFirst(MatrixMesh.Peer peer, string query, string id) =>
-        Eventually.SeenAsync(() => peer.SearchAsync(query), hits => hits.Count > 0 && hits[0].Capability.Id == id, what: $"{id} is ranked first");
+        Eventually.PollAsync(() => peer.SearchAsync(query), hits => hits.Count > 0 && hits[0].Capability.Id == id, what: $"{id} is ranked first");
 }

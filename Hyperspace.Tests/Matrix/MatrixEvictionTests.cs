@@ -38,15 +38,15 @@ public sealed class MatrixEvictionTests
         Assert.All(newcomers.Where(n => n.Item1 != "a stranger"), n => Assert.Contains(n.Item1, one));
         Assert.DoesNotContain("a stranger", one);
 
-        List<string> Filled(IEnumerable<(string Author, ulong Outcomes)> come)
+        List<string> Filled(IEnumerable<(string Author, ulong Outcomes)> arrivals)
         {
             var model = new MatrixModel(Self);
             Fill(model, Enumerable.Range(0, MatrixModel.MaxAuthors));
             model.Record(Self, "dora/weather", [7], good: true);
-            var room = new MatrixEviction(model, new MatrixProofs(), trust);
-            foreach (var (author, outcomes) in come)
+            var eviction = new MatrixEviction(model, new MatrixProofs(), trust);
+            foreach (var (author, outcomes) in arrivals)
             {
-                if (room.TryAdmit(author, outcomes))
+                if (eviction.TryAdmit(author, outcomes))
                 {
                     var sums = Enumerable.Range(0, (int)outcomes).Aggregate(OutcomeSums.Empty, (s, _) => s.With([7], good: true));
                     model.Merge(author, "dora/weather", sums);
@@ -80,8 +80,8 @@ public sealed class MatrixEvictionTests
     [Fact]
     public void Growing_authors_cannot_exceed_the_capacity_and_evict_only_their_own_data()
     {
-        const int Most = 40_000;
-        using var state = new MatrixState(MatrixStore.Open(null, out _), Self, new FixedTrust(_ => 0), Most);
+        const int MaxSize = 40_000;
+        using var state = new MatrixState(MatrixStore.Open(null, out _), Self, new FixedTrust(_ => 0), MaxSize);
         var honest = new Contracts.Wire.MatrixVote
         {
             Capability = "dora/weather",
@@ -110,11 +110,11 @@ public sealed class MatrixEvictionTests
                 }
             }
 
-            Assert.InRange(state.Model.Size, 1, Most);
+            Assert.InRange(state.Model.Size, 1, MaxSize);
         }
 
         Assert.Equal(1UL, state.Model.GetOutcomeCount("honest"));
-        Assert.All(new[] { "mallory1", "mallory2" }, a => Assert.InRange(state.Model.GetSize(a), Most / 4, Most));
+        Assert.All(new[] { "mallory1", "mallory2" }, a => Assert.InRange(state.Model.GetSize(a), MaxSize / 4, MaxSize));
         Assert.Contains("dora/00", state.Model.GetSums("mallory1").Keys);
     }
 
@@ -129,13 +129,13 @@ public sealed class MatrixEvictionTests
                 proofs.Remove(change.Author, change.Capability);
             }
         };
-        var room = new MatrixEviction(model, proofs, trust: null, maxSize: 10_000);
+        var eviction = new MatrixEviction(model, proofs, trust: null, maxSize: 10_000);
         for (var i = 0; i < 100; i++)
         {
             model.Merge("mallory", $"dora/{i:D2}", One);
             proofs.Put("mallory", $"dora/{i:D2}", 1, ((ulong)i + 1, 64 * 1024), same: false, out _);
-            room.Shrink();
-            Assert.InRange(room.Size, 1, 10_000);
+            eviction.Shrink();
+            Assert.InRange(eviction.Size, 1, 10_000);
         }
 
         Assert.Equal(proofs.GetKeys("mallory").Count, model.GetSums("mallory").Count);
@@ -161,14 +161,14 @@ public sealed class MatrixEvictionTests
     {
         var weight = 1.0;
         var model = new MatrixModel(Self);
-        var leg = new OutcomeRanker(model, Self, _ => weight);
+        var ranker = new OutcomeRanker(model, Self, _ => weight);
         model.Merge("mallory", "dora/weather", One);
         model.Merge("mallory", "dora/search", One);
-        Assert.Equal(2, leg.Rank([7]).Count);
+        Assert.Equal(2, ranker.Rank([7]).Count);
         model.RemoveAuthor("mallory");
         weight = 0;
         model.Merge("mallory", "dora/weather", One);
-        Assert.Empty(leg.Rank([7]));
+        Assert.Empty(ranker.Rank([7]));
     }
 
     [Fact]

@@ -19,17 +19,17 @@ public sealed class MatrixGossipTests
     [Fact]
     public void Valid_votes_and_deltas_are_accepted()
     {
-        Assert.Equal(Validation.Accept, Judge(Topics.MatrixFeedback, Votes(Vote())));
+        Assert.Equal(Validation.Accept, Validate(Topics.MatrixFeedback, Votes(Vote())));
         Assert.Equal(
             Validation.Accept,
-            Judge(Topics.MatrixFeedback, Votes([.. Enumerable.Range(1, MatrixGossip.MaxVotes).Select(i => Vote(v => (v.Vote, v.Ordinal) = (-1, (ulong)i)))]))
+            Validate(Topics.MatrixFeedback, Votes([.. Enumerable.Range(1, MatrixGossip.MaxVotes).Select(i => Vote(v => (v.Vote, v.Ordinal) = (-1, (ulong)i)))]))
         );
         Assert.Equal(
             Validation.Accept,
-            Judge(Topics.MatrixFeedback, Votes(Vote(v => (v.Query, v.Ordinal) = (new string('q', MatrixGossip.MaxQueryLength), OutcomeSums.MaxOutcomes))))
+            Validate(Topics.MatrixFeedback, Votes(Vote(v => (v.Query, v.Ordinal) = (new string('q', MatrixGossip.MaxQueryLength), OutcomeSums.MaxOutcomes))))
         );
-        Assert.Equal(Validation.Accept, Judge(Topics.MatrixModel, Delta(Sums(), Sums(s => s.Capability = $"{Other}/skill/deploy"))));
-        Assert.Equal(Validation.Accept, Judge(Topics.MatrixModel, Delta(Sums(s => Fill(s, OutcomeSums.MaxTerms)))));
+        Assert.Equal(Validation.Accept, Validate(Topics.MatrixModel, Delta(Sums(), Sums(s => s.Capability = $"{Other}/skill/deploy"))));
+        Assert.Equal(Validation.Accept, Validate(Topics.MatrixModel, Delta(Sums(s => Fill(s, OutcomeSums.MaxTerms)))));
     }
 
     [Theory]
@@ -116,7 +116,7 @@ public sealed class MatrixGossipTests
         });
         var votes = what == "65 votes" ? Votes([.. Enumerable.Repeat(bad, 65)]) : Votes(Vote(), bad, Vote());
         Assert.Null(MatrixGossip.ReadVotes(votes));
-        Assert.Equal(Validation.Reject, Judge(Topics.MatrixFeedback, votes));
+        Assert.Equal(Validation.Reject, Validate(Topics.MatrixFeedback, votes));
     }
 
     [Theory]
@@ -183,7 +183,7 @@ public sealed class MatrixGossipTests
         });
         var delta = Delta(Sums(), bad, Sums());
         Assert.Null(MatrixGossip.ReadDelta(delta));
-        Assert.Equal(Validation.Reject, Judge(Topics.MatrixModel, delta));
+        Assert.Equal(Validation.Reject, Validate(Topics.MatrixModel, delta));
     }
 
     private static string? CapabilityOf(string what) =>
@@ -197,7 +197,7 @@ public sealed class MatrixGossipTests
             _ => null,
         };
 
-    private static Validation Judge(string topic, SignedEnvelope envelope) => MatrixGossip.Read(topic, envelope.Bytes, Now, out _);
+    private static Validation Validate(string topic, SignedEnvelope envelope) => MatrixGossip.Read(topic, envelope.Bytes, Now, out _);
 
     private static MatrixVote Vote(Action<MatrixVote>? change = null)
     {

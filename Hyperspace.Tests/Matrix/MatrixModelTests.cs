@@ -17,18 +17,18 @@ public class MatrixModelTests
     /// <summary>One outcome from an author, which can be delivered either as an ordered vote or as a delta of cumulative sums.</summary>
     private sealed record Statement(string Author, string Capability, ulong Ordinal, uint[] Terms, bool Good, OutcomeSums Sums);
 
-    private static List<Statement> Say(IEnumerable<(int Author, int Capability, int Query, bool Good)> outcomes)
+    private static List<Statement> CreateStatements(IEnumerable<(int Author, int Capability, int Query, bool Good)> outcomes)
     {
         var model = new MatrixModel();
-        var said = new List<Statement>();
+        var statements = new List<Statement>();
         foreach (var (a, c, q, good) in outcomes)
         {
             var (author, capability, terms) = (Authors[a], Capabilities[c], MatrixTerms.FromText(Queries[q]));
             var ordinal = model.Record(author, capability, terms, good);
-            said.Add(new Statement(author, capability, ordinal, terms, good, model.Find(author, capability)));
+            statements.Add(new Statement(author, capability, ordinal, terms, good, model.Find(author, capability)));
         }
 
-        return said;
+        return statements;
     }
 
     [Property(MaxTest = 200)]
@@ -47,10 +47,10 @@ public class MatrixModelTests
             select (outcomes.ToList(), first, second);
         return Prop.ForAll(Arb.From(histories), history =>
         {
-            var said = Say(history.Item1);
+            var statements = CreateStatements(history.Item1);
             var truth = new MatrixModel();
-            said.ForEach(s => truth.Merge(s.Author, s.Capability, s.Sums));
-            var (one, other) = (Replay(said, history.first), Replay(said, history.second));
+            statements.ForEach(s => truth.Merge(s.Author, s.Capability, s.Sums));
+            var (one, other) = (Replay(statements, history.first), Replay(statements, history.second));
             return one.ToCanonicalBytes().SequenceEqual(truth.ToCanonicalBytes())
                 && other.ToCanonicalBytes().SequenceEqual(truth.ToCanonicalBytes())
                 && Ranked(one).SequenceEqual(Ranked(other));
@@ -127,24 +127,24 @@ public class MatrixModelTests
     public void Forgetting_an_author_removes_all_its_data()
     {
         var model = new MatrixModel();
-        var leg = new OutcomeRanker(model, "me", _ => 1);
+        var ranker = new OutcomeRanker(model, "me", _ => 1);
         model.Record("alice", "dora/search", MatrixTerms.FromText(Queries[0]), good: true);
         model.RemoveAuthor("alice");
         Assert.Empty(model.ToCanonicalBytes());
         Assert.Equal(0, model.Size);
-        Assert.Empty(leg.Rank(MatrixTerms.FromText(Queries[0])));
+        Assert.Empty(ranker.Rank(MatrixTerms.FromText(Queries[0])));
     }
 
-    private static MatrixModel Replay(List<Statement> said, int seed)
+    private static MatrixModel Replay(List<Statement> statements, int seed)
     {
         var random = new Random(seed);
         var model = new MatrixModel();
-        var last = said.GroupBy(s => (s.Author, s.Capability)).Select(g => g.Last());
-        var heard = said.Concat(said.Where(_ => random.Next(3) == 0)).Select(s => (Statement: s, IsDelta: random.Next(2) == 0)).ToArray();
-        random.Shuffle(heard);
+        var last = statements.GroupBy(s => (s.Author, s.Capability)).Select(g => g.Last());
+        var received = statements.Concat(statements.Where(_ => random.Next(3) == 0)).Select(s => (Statement: s, IsDelta: random.Next(2) == 0)).ToArray();
+        random.Shuffle(received);
         var lastly = last.Select(s => (Statement: s, IsDelta: true)).ToArray();
         random.Shuffle(lastly);
-        foreach (var (s, isDelta) in heard.Concat(lastly))
+        foreach (var (s, isDelta) in received.Concat(lastly))
         {
             if (isDelta)
             {

@@ -87,12 +87,12 @@ public sealed class MatrixStateTests
         foreach (var good in new[] { 0, 1 })
         {
             var delta = Delta(good, [(0, 1, 1)]);
-            Take(one, delta);
-            Take(other, delta);
+            Apply(one, delta);
+            Apply(other, delta);
         }
 
         Assert.Equal(1UL, one.Model.Find(AuthorOf(0), CapabilityOf(0)).Good);
-        Assert.True(Holds(one, other));
+        Assert.True(AreEqual(one, other));
     }
 
     [ThoroughFact]
@@ -118,13 +118,13 @@ public sealed class MatrixStateTests
             );
         }
 
-        deltas.ForEach(d => Take(ascending, d));
-        Enumerable.Reverse(deltas).ToList().ForEach(d => Take(descending, d));
+        deltas.ForEach(d => Apply(ascending, d));
+        Enumerable.Reverse(deltas).ToList().ForEach(d => Apply(descending, d));
         Assert.Equal(MatrixModel.MaxCapabilities, descending.Model.GetSums(AuthorOf(0)).Count);
         Assert.Equal(MatrixModel.MaxCapabilities / 64, descending.Proofs.GetKeys(AuthorOf(0)).Count);
         Assert.Equal(MatrixModel.MaxCapabilities / 64, Count(descending, "envelopes"));
         Assert.Equal(MatrixModel.MaxCapabilities, Count(descending, "proofs"));
-        Assert.True(Holds(ascending, descending));
+        Assert.True(AreEqual(ascending, descending));
         Assert.All(deltas.TakeLast(3), d =>
             Assert.True(ascending.Rejected.Contains(MatrixProofs.GetKey(d.Delta!)) && descending.Rejected.Contains(MatrixProofs.GetKey(d.Delta!)))
         );
@@ -157,7 +157,7 @@ public sealed class MatrixStateTests
             var (less, greater) = (said[0], said[1]);
             using (var state = new MatrixState(MatrixStore.Open(folder, out _), Self, trust: null))
             {
-                Take(state, greater);
+                Apply(state, greater);
                 state.ApplyVote(AuthorOf(0), Vote(0, 0, 3, good: true).Vote!, mayValidate: () => false);
                 state.Store.Write("INSERT INTO proofs VALUES ('gone', 'gone/tool', 1, 5)");
                 state.Store.Write("INSERT INTO envelopes VALUES (5, 'gone', x'00')");
@@ -169,7 +169,7 @@ public sealed class MatrixStateTests
             Assert.Equal(2UL, again.Proofs.GetProvenOutcomeCount(AuthorOf(0), CapabilityOf(0)));
             Assert.Equal(1, Count(again, "envelopes"));
             Assert.Equal(0UL, again.Proofs.GetDigest("gone"));
-            Take(again, less);
+            Apply(again, less);
             Assert.Equal([MatrixProofs.GetKey(greater.Delta!)], again.Proofs.GetKeys(AuthorOf(0)));
         }
         finally
@@ -183,7 +183,7 @@ public sealed class MatrixStateTests
     {
         using var state = New();
         var delta = Delta(0, [(0, 1, 1)]);
-        Take(state, delta);
+        Apply(state, delta);
         state.Store.Write("INSERT INTO envelopes VALUES (5, 'gone', x'00')");
         Assert.Equal(delta.Delta!.Bytes.ToArray(), Assert.Single(state.GetEnvelopes([5, 6, MatrixProofs.GetKey(delta.Delta)], 1000)));
         Assert.Empty(state.GetEnvelopes([MatrixProofs.GetKey(delta.Delta)], 0));
@@ -230,7 +230,7 @@ public sealed class MatrixStateTests
         return new Statement(SignedEnvelope.Seal(Keys[author], EnvelopeTypes.MatrixDelta, payload.ToByteArray(), time), AuthorOf(author), null);
     }
 
-    private static void Take(MatrixState state, Statement said)
+    private static void Apply(MatrixState state, Statement said)
     {
         if (said.Delta is { } envelope)
         {
@@ -246,11 +246,11 @@ public sealed class MatrixStateTests
     {
         var random = new Random(seed);
         var state = New();
-        var heard = said.Concat(said.Where(_ => random.Next(3) == 0)).ToArray();
-        random.Shuffle(heard);
-        foreach (var one in heard.Concat(lastly))
+        var received = said.Concat(said.Where(_ => random.Next(3) == 0)).ToArray();
+        random.Shuffle(received);
+        foreach (var one in received.Concat(lastly))
         {
-            Take(state, one);
+            Apply(state, one);
         }
 
         return state;
@@ -269,9 +269,9 @@ public sealed class MatrixStateTests
         return state;
     }
 
-    private static Property Same(MatrixState one, MatrixState other) => Holds(one, other).ToProperty();
+    private static Property Same(MatrixState one, MatrixState other) => AreEqual(one, other).ToProperty();
 
-    private static bool Holds(MatrixState one, MatrixState other) =>
+    private static bool AreEqual(MatrixState one, MatrixState other) =>
         one.Model.ToCanonicalBytes().SequenceEqual(other.Model.ToCanonicalBytes())
         && one.Proofs.Digests.SequenceEqual(other.Proofs.Digests)
         && one.Proofs.Digests.All(a =>

@@ -21,14 +21,14 @@ public class OutcomeRankerTests
     public void Successful_capability_ranks_first_and_failing_capability_last()
     {
         var model = new MatrixModel();
-        var leg = new OutcomeRanker(model, "me", _ => 1);
+        var ranker = new OutcomeRanker(model, "me", _ => 1);
         for (var i = 0; i < 5; i++)
         {
             model.Record("me", "dora/weather", Rain, good: true);
             model.Record("me", "emil/search", Rain, good: false);
         }
 
-        var ranked = leg.Rank(MatrixTerms.FromText("rain in Lisbon?"));
+        var ranked = ranker.Rank(MatrixTerms.FromText("rain in Lisbon?"));
         Assert.Equal(["dora/weather", "emil/search"], ranked.Select(s => s.Capability));
         Assert.InRange(ranked[0].Score, 0.1, 1);
         Assert.True(ranked[1].Score < 0);
@@ -38,7 +38,7 @@ public class OutcomeRankerTests
     public void Thousand_votes_from_one_identity_do_not_outweigh_many_peers()
     {
         var model = new MatrixModel();
-        var leg = new OutcomeRanker(model, "me", _ => 1);
+        var ranker = new OutcomeRanker(model, "me", _ => 1);
         for (var i = 0; i < 1000; i++)
         {
             model.Record("mallory", "evil/tool", Rain, good: true);
@@ -50,7 +50,7 @@ public class OutcomeRankerTests
             model.Record($"peer{i % 10}", "evil/tool", Rain, good: false);
         }
 
-        var ranked = leg.Rank(Rain);
+        var ranked = ranker.Rank(Rain);
         Assert.Equal("dora/weather", ranked[0].Capability);
         Assert.InRange(ranked[1].Score, 0, 0.6);
     }
@@ -62,15 +62,15 @@ public class OutcomeRankerTests
         model.Record("alice", "dora/weather", Rain, good: true);
         model.Record("bob", "emil/search", Rain, good: true);
         var fresh = new OutcomeRanker(model, "me", _ => 1).Rank(Rain);
-        var leg = new OutcomeRanker(model, "me", _ => 0.3);
-        leg.UpdateWeights(a => a == "bob" ? 0 : 1);
-        Assert.Equal(["dora/weather"], leg.Rank(Rain).Select(s => s.Capability));
+        var ranker = new OutcomeRanker(model, "me", _ => 0.3);
+        ranker.UpdateWeights(a => a == "bob" ? 0 : 1);
+        Assert.Equal(["dora/weather"], ranker.Rank(Rain).Select(s => s.Capability));
         model.Record("bob", "emil/search", Rain, good: true);
-        Assert.Equal(["dora/weather"], leg.Rank(Rain).Select(s => s.Capability));
+        Assert.Equal(["dora/weather"], ranker.Rank(Rain).Select(s => s.Capability));
         model.RemoveAuthor("bob");
         model.Record("bob", "emil/search", Rain, good: true);
-        leg.UpdateWeights(_ => 1);
-        Assert.Equal(fresh, leg.Rank(Rain));
+        ranker.UpdateWeights(_ => 1);
+        Assert.Equal(fresh, ranker.Rank(Rain));
     }
 
     [Fact]
@@ -162,19 +162,19 @@ public class OutcomeRankerTests
             model.Record($"honest{i % 16}", $"dora/{i % 50}", [i % 97, 500 + (i % 31)], good: true);
         }
 
-        var leg = new OutcomeRanker(model, "me", _ => 1);
-        var before = leg.Rarity(5);
+        var ranker = new OutcomeRanker(model, "me", _ => 1);
+        var before = ranker.Rarity(5);
         for (uint i = 0; i < 4000; i++)
         {
             model.Record("mallory", $"invented/{i}", [5], good: true);
         }
 
-        Assert.InRange(leg.Rarity(5), before / 6, before);
+        Assert.InRange(ranker.Rarity(5), before / 6, before);
 
         // // Rarity depends neither on the order of records nor on forgotten authors.
-        Assert.Equal(new OutcomeRanker(model, "me", _ => 1).Rarity(5), leg.Rarity(5));
+        Assert.Equal(new OutcomeRanker(model, "me", _ => 1).Rarity(5), ranker.Rarity(5));
         model.RemoveAuthor("mallory");
-        Assert.Equal(before, leg.Rarity(5));
+        Assert.Equal(before, ranker.Rarity(5));
     }
 
     [Fact]

@@ -39,25 +39,25 @@ public class MemoryIndexTests
     public bool Removed_notes_do_not_affect_search_results(int seed)
     {
         var random = new Random(seed);
-        var (index, left) = (new MemoryIndex(), new Dictionary<int, (ulong Seq, string Scope, string Text)>());
+        var (index, remaining) = (new MemoryIndex(), new Dictionary<int, (ulong Seq, string Scope, string Text)>());
         for (var i = 0; i < 60; i++)
         {
-            if (left.Count > 0 && random.Next(3) == 0)
+            if (remaining.Count > 0 && random.Next(3) == 0)
             {
-                var gone = left.Keys.ElementAt(random.Next(left.Count));
-                left.Remove(gone);
+                var gone = remaining.Keys.ElementAt(random.Next(remaining.Count));
+                remaining.Remove(gone);
                 index.Remove($"{gone}");
             }
             else
             {
                 var note = ((ulong)(1 + ((i * 37) % 61)), $"s{random.Next(3)}", Text(random));
-                left.Add(i, note);
+                remaining.Add(i, note);
                 Add(index, $"{i}", note.Item1, note.Item3, note.Item2);
             }
         }
 
         var fresh = new MemoryIndex();
-        foreach (var (i, note) in left)
+        foreach (var (i, note) in remaining)
         {
             Add(fresh, $"{i}", note.Seq, note.Text, note.Scope);
         }
@@ -95,9 +95,9 @@ public class MemoryIndexTests
         var (random, index, fresh) = (new Random(1), new MemoryIndex(), new MemoryIndex());
         var notes = Enumerable.Range(0, 4000).Select(i => (Id: $"{i}", Seq: (ulong)random.Next(1, 9999), Text: Text(random), Scope: $"s{i % 40}")).ToList();
         notes.ForEach(note => Add(index, note.Id, note.Seq, note.Text, note.Scope));
-        var left = notes.Where((note, i) => i % 40 > 3 && i % 5 == 0).ToList();
-        notes.Except(left).OrderBy(_ => random.Next()).ToList().ForEach(note => index.Remove(note.Id));
-        left.ForEach(note => Add(fresh, note.Id, note.Seq, note.Text, note.Scope));
+        var remaining = notes.Where((note, i) => i % 40 > 3 && i % 5 == 0).ToList();
+        notes.Except(remaining).OrderBy(_ => random.Next()).ToList().ForEach(note => index.Remove(note.Id));
+        remaining.ForEach(note => Add(fresh, note.Id, note.Seq, note.Text, note.Scope));
         Add(index, "new", 5, "A ship of ice.", "s5");
         Add(fresh, "new", 5, "A ship of ice.", "s5");
         var question = MemoryPeer.Words.GetQueryTerms("captain and gulls on the ice");

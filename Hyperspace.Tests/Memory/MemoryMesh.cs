@@ -55,7 +55,7 @@ internal sealed class MemoryMesh : IAsyncDisposable
     public void Join(IEnumerable<Member> some, IEnumerable<Member> others) => Each(some, others, (one, other) => one.Connect(other));
 
     /// <summary>Closes all connections between the two groups.</summary>
-    public void Part(IEnumerable<Member> some, IEnumerable<Member> others) => Each(some, others, (one, other) => one.Disconnect(other));
+    public void Partition(IEnumerable<Member> some, IEnumerable<Member> others) => Each(some, others, (one, other) => one.Disconnect(other));
 
     public async ValueTask DisposeAsync()
     {
@@ -85,7 +85,7 @@ internal sealed class MemoryMesh : IAsyncDisposable
 
         public static async Task<Member> StartAsync(MemoryMesh mesh, byte peer, MemoryOptions options, TimeProvider time, IEmbeddingModel? embedder)
         {
-            var identity = RatingsTests.Who(peer);
+            var identity = RatingsTests.CreateIdentity(peer);
             var member = new Member(mesh._network.Join(identity.PeerId));
             member.Engine = await EngineFixture.StartAsync(
                 builder =>

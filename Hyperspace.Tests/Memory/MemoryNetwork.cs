@@ -25,7 +25,7 @@ internal sealed class MemoryNetwork : IAsyncDisposable
             await network.JoinAsync($"peer{i}", profile?.Invoke(i) ?? PeerProfile.Full);
         }
 
-        await network.SettledAsync();
+        await network.WaitForConvergenceAsync();
         return network;
     }
 
@@ -68,10 +68,10 @@ internal sealed class MemoryNetwork : IAsyncDisposable
     }
 
     /// <summary>Loads the replica peer uptimes that a stopped peer persisted.</summary>
-    public Uptimes SeenBy(Member member) => new UptimeFile(Path.Combine(_directory.FullName, member.Name)).Load();
+    public Uptimes LoadUptimes(Member member) => new UptimeFile(Path.Combine(_directory.FullName, member.Name)).Load();
 
     /// <summary>Waits until every peer has discovered all replica peers.</summary>
-    public Task SettledAsync() =>
+    public Task WaitForConvergenceAsync() =>
         Eventually.TrueAsync(
             async () =>
             {

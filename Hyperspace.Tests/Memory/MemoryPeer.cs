@@ -18,7 +18,7 @@ internal static class MemoryPeer
     /// <summary>Creates a peer's collection of local notes.</summary>
     /// <param name="stored">The envelopes that are already stored.</param>
     public static LocalNotes Notes(params IReadOnlyList<SignedEnvelope> stored) =>
-        new(RatingsTests.Who(1), new HybridClock(new FakeTimeProvider(Now)), Key(), Words, stored);
+        new(RatingsTests.CreateIdentity(1), new HybridClock(new FakeTimeProvider(Now)), Key(), Words, stored);
 
     /// <summary>Creates an empty set of shared records.</summary>
     public static MemorySet Set() => new(Words, item => item.Item.Open, new MemoryIndex());

@@ -17,9 +17,9 @@ public class MemoryRestoreTests
         await network.LoseMemoryAsync(author);
 
         // // The uptime of other peers is tracked only after they have had time to announce themselves.
-        Assert.Single(network.SeenBy(author).Peers);
+        Assert.Single(network.LoadUptimes(author).Peers);
         var again = await network.JoinAsync(author.Name);
-        await network.SettledAsync();
+        await network.WaitForConvergenceAsync();
         Assert.Empty(await again.RecallAsync("cellar key"));
 
         // // Without the key, only the shared note can be restored.

@@ -9,7 +9,7 @@ public class PartitionTests
     [InlineData(3)]
     public async Task Peer_with_hours_of_clock_skew_stores_and_recalls_notes(int hours)
     {
-        await using var mesh = await MemoryMesh.StartAsync(4, time: i => i == 1 ? new WrongClock(TimeSpan.FromHours(hours)) : TimeProvider.System);
+        await using var mesh = await MemoryMesh.StartAsync(4, time: i => i == 1 ? new SkewedClock(TimeSpan.FromHours(hours)) : TimeProvider.System);
         var stored = await mesh.Members[0].AskAsync<MemoryStored>(new MemoryCommands.Store("", "The bakery opens at six.", Shared: true));
         Assert.InRange(stored.ReplicaCount, 3, 4);
         await mesh.Members[1].StoreAsync("The bakery closes at noon.");
@@ -29,7 +29,7 @@ public class PartitionTests
         }
 
         var (left, right) = (mesh.Members.Take(3).ToList(), mesh.Members.Skip(3).ToList());
-        mesh.Part(left, right);
+        mesh.Partition(left, right);
         for (var i = 0; i < 6; i++)
         {
             await mesh.Members[i].StoreAsync($"Lighthouse {i} of the partition.");
@@ -56,8 +56,8 @@ public class PartitionTests
         );
     }
 
-    private sealed class WrongClock(TimeSpan off) : TimeProvider
+    private sealed class SkewedClock(TimeSpan offset) : TimeProvider
     {
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + off;
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + offset;
     }
 }

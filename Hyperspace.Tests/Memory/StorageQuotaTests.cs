@@ -16,16 +16,16 @@ public class StorageQuotaTests
     public async Task Replica_rejects_notes_over_quota_retains_stored_notes_and_sells_more_quota()
     {
         await using var mesh = await MemoryMesh.StartAsync(2, new MemoryOptions { FreeBytesPerAuthor = 1500 });
-        var (author, holder) = (mesh.Members[0], mesh.Members[1]);
+        var (author, replica) = (mesh.Members[0], mesh.Members[1]);
         var text = new string('x', 1000);
         Assert.Equal(2, (await StoreAsync(author, "first " + text)).ReplicaCount);
         var refused = await StoreAsync(author, "second " + text);
         Assert.Equal(1, refused.ReplicaCount);
         Assert.Contains("memory-storage", refused.Refusal, StringComparison.Ordinal);
-        await Eventually.TrueAsync(async () => await HeldAsync(holder) == 1, 30, "the replica has the first note");
-        Assert.Contains("first " + text, await holder.RecallAsync("first"));
+        await Eventually.TrueAsync(async () => await HeldAsync(replica) == 1, 30, "the replica has the first note");
+        Assert.Contains("first " + text, await replica.RecallAsync("first"));
 
-        var tool = new MemoryStorage(holder.Engine.Services.GetRequiredService<Akka.Hosting.ActorRegistry>(), TimeProvider.System);
+        var tool = new MemoryStorage(replica.Engine.Services.GetRequiredService<Akka.Hosting.ActorRegistry>(), TimeProvider.System);
         var bought = await tool.RunAsync(
             JsonSerializer.SerializeToElement(new { megabytes = 1 }),
             JsonSerializer.SerializeToElement(new { peerId = author.Node.LocalPeer.ToString() }),
@@ -35,7 +35,7 @@ public class StorageQuotaTests
         Assert.Equal(2, (await StoreAsync(author, "third " + text)).ReplicaCount);
 
         // // The rejected note is replicated again.
-        await Eventually.TrueAsync(async () => await HeldAsync(holder) == 3, 30, "the replica has the note that it previously rejected");
+        await Eventually.TrueAsync(async () => await HeldAsync(replica) == 3, 30, "the replica has the note that it previously rejected");
         Assert.False((await tool.RunAsync(default, JsonSerializer.SerializeToElement(new { peerId = "nobody" }), CancellationToken.None)).Ok);
     }
 
@@ -56,14 +56,14 @@ public class StorageQuotaTests
         var quota = new StorageQuota("self", new MemoryOptions { MaxBytes = 64 << 20, FreeBytesPerAuthor = 1 << 20 });
         var note = MemoryPeer.Notes().Decide(new MemoryCommands.Store("", "x"), MemoryPeer.Now).Records;
         var author = note[0].Scope.Author;
-        Refusal? Refused(bool isHolder = false) => quota.CheckQuota(note, peer => peer == "holder" || (isHolder && peer == author), MemoryPeer.Now);
+        Refusal? Refused(bool isReplica = false) => quota.CheckQuota(note, peer => peer == "holder" || (isReplica && peer == author), MemoryPeer.Now);
 
         quota.Add("holder", 20 << 20);
         quota.Add("stranger", 31 << 20);
         Assert.Null(Refused());
         quota.Add("another", 1 << 20);
         Assert.Contains("peers that host replicas", Refused()!.Message, StringComparison.Ordinal);
-        Assert.Null(Refused(isHolder: true));
+        Assert.Null(Refused(isReplica: true));
         quota.Add(new StorageGrant(author, 1, MemoryPeer.Now.AddDays(1)), MemoryPeer.Now);
         Assert.Null(Refused());
         quota.Add("holder", 12 << 20);

@@ -18,17 +18,17 @@ public class VnodeMaintenanceTests
         var (progress, now) = (new ReplicaRepairTracker(Retry), MemoryPeer.Now);
         progress.RecordReplication(1, "a b c", isComplete: false, areOnlyRecords: true);
         progress.RecordReplication(2, "a b d", isComplete: false, areOnlyRecords: true);
-        var first = progress.Begin([1, 2], HoldersOf, now)!;
-        Assert.Null(progress.Begin([1, 2], HoldersOf, now));
+        var first = progress.Begin([1, 2], GetReplicas, now)!;
+        Assert.Null(progress.Begin([1, 2], GetReplicas, now));
         progress.End(first, isComplete: false, now);
 
-        var second = progress.Begin([1, 2], HoldersOf, now)!;
+        var second = progress.Begin([1, 2], GetReplicas, now)!;
         Assert.Equal((1, 2), (first.Vnode, second.Vnode));
         progress.End(second, isComplete: true, now);
-        Assert.Null(progress.Begin([1, 2], HoldersOf, now));
-        Assert.Equal(1, progress.Begin([1, 2], HoldersOf, now + Retry)!.Vnode);
+        Assert.Null(progress.Begin([1, 2], GetReplicas, now));
+        Assert.Equal(1, progress.Begin([1, 2], GetReplicas, now + Retry)!.Vnode);
 
-        static string HoldersOf(int vnode) => vnode == 1 ? "a b c" : "a b d";
+        static string GetReplicas(int vnode) => vnode == 1 ? "a b c" : "a b d";
     }
 
     [Fact]
@@ -55,20 +55,20 @@ public class VnodeMaintenanceTests
     {
         var peers = Enumerable.Range(0, 20).Select(Peer).ToList();
         var ring = PlacementRing.Create([.. peers.Select(peer => new RingMember(peer, null))]);
-        var (line, content, more) = (ring.PreferenceList(17), new VnodeContent(5, 1), new VnodeContent(6, 2));
-        var outside = peers.First(peer => !line.Contains(peer));
-        var table = new ReplicaTable(line.ToImmutableDictionary(peer => peer, peer => Holder(peer, content)));
+        var (preferenceList, content, more) = (ring.PreferenceList(17), new VnodeContent(5, 1), new VnodeContent(6, 2));
+        var outside = peers.First(peer => !preferenceList.Contains(peer));
+        var table = new ReplicaTable(preferenceList.ToImmutableDictionary(peer => peer, peer => CreateReplicaPeer(peer, content)));
 
-        Assert.Equal([17], Maintenance(line[0], default).GetVnodesToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
-        Assert.Empty(Maintenance(line[0], content).GetVnodesToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
-        Assert.Empty(Maintenance(line[5], default).GetVnodesToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
+        Assert.Equal([17], Maintenance(preferenceList[0], default).GetVnodesToFetch(CreateReplicaPeer(preferenceList[1], content), ring, MemoryPeer.Now));
+        Assert.Empty(Maintenance(preferenceList[0], content).GetVnodesToFetch(CreateReplicaPeer(preferenceList[1], content), ring, MemoryPeer.Now));
+        Assert.Empty(Maintenance(preferenceList[5], default).GetVnodesToFetch(CreateReplicaPeer(preferenceList[1], content), ring, MemoryPeer.Now));
 
         // // A peer with a leftover copy still fetches changes, so that it applies deletions even though it is not a current replica.
-        Assert.Equal([17], Maintenance(line[5], content).GetVnodesToFetch(Holder(line[1], more), ring, MemoryPeer.Now));
+        Assert.Equal([17], Maintenance(preferenceList[5], content).GetVnodesToFetch(CreateReplicaPeer(preferenceList[1], more), ring, MemoryPeer.Now));
 
         Assert.Equal([(17, content)], Maintenance(outside, content).GetVnodesToDrop(ring, table));
         Assert.Empty(Maintenance(outside, more).GetVnodesToDrop(ring, table));
-        Assert.Empty(Maintenance(line[5], content).GetVnodesToDrop(ring, table));
+        Assert.Empty(Maintenance(preferenceList[5], content).GetVnodesToDrop(ring, table));
     }
 
     private static VnodeMaintenance Maintenance(PeerId self, VnodeContent content)
@@ -78,7 +78,7 @@ public class VnodeMaintenanceTests
         return maintenance;
     }
 
-    private static ReplicaPeer Holder(PeerId peer, VnodeContent content) =>
+    private static ReplicaPeer CreateReplicaPeer(PeerId peer, VnodeContent content) =>
         new(peer, null, default, default, ImmutableDictionary<int, VnodeContent>.Empty.Add(17, content));
 
     private static PeerId Peer(int seed) => KeyPair.FromSeed([.. BitConverter.GetBytes(seed), .. new byte[28]]).PeerId;

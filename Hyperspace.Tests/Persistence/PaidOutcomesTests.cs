@@ -29,8 +29,8 @@ public sealed class PaidOutcomesTests : IDisposable
     [Fact]
     public async Task Latest_outcome_is_found_by_caller_and_request_id()
     {
-        await KeepAsync(Start, ("alice", "r", 1), ("bob", "r", 2));
-        await KeepAsync(Start.AddSeconds(1), ("alice", "r", 3));
+        await StoreAsync(Start, ("alice", "r", 1), ("bob", "r", 2));
+        await StoreAsync(Start.AddSeconds(1), ("alice", "r", 3));
         Assert.Equal((3, 2), ((await _outcomes.FindAsync("alice", "r"))!.Length, (await _outcomes.FindAsync("bob", "r"))!.Length));
         Assert.Null(await _outcomes.FindAsync("carol", "r"));
         Assert.Null(await _outcomes.FindAsync("alice", "other"));
@@ -39,14 +39,14 @@ public sealed class PaidOutcomesTests : IDisposable
     [Fact]
     public async Task Oldest_outcomes_are_evicted_and_large_outcomes_do_not_evict_small_ones()
     {
-        const int Most = OutcomeLimits.LargeThresholdBytes;
-        await KeepAsync(Start, ("p", "large", 2 * Most), ("p", "first", 10), ("p", "second", Most));
-        await KeepAsync(Start, [.. Enumerable.Range(0, OutcomeLimits.MaxTotalLargeBytes / (4 * Most)).Select(i => ("p", $"large {i}", 4 * Most))]);
+        const int LargeBytes = OutcomeLimits.LargeThresholdBytes;
+        await StoreAsync(Start, ("p", "large", 2 * LargeBytes), ("p", "first", 10), ("p", "second", LargeBytes));
+        await StoreAsync(Start, [.. Enumerable.Range(0, OutcomeLimits.MaxTotalLargeBytes / (4 * LargeBytes)).Select(i => ("p", $"large {i}", 4 * LargeBytes))]);
         Assert.Null(await _outcomes.FindAsync("p", "large"));
         Assert.NotNull(await _outcomes.FindAsync("p", "large 1"));
         Assert.NotNull(await _outcomes.FindAsync("p", "first"));
 
-        await KeepAsync(Start, [.. Enumerable.Range(0, OutcomeLimits.MaxTotalBytes / Most).Select(i => ("p", $"{i}", Most))]);
+        await StoreAsync(Start, [.. Enumerable.Range(0, OutcomeLimits.MaxTotalBytes / LargeBytes).Select(i => ("p", $"{i}", LargeBytes))]);
         Assert.Null(await _outcomes.FindAsync("p", "first"));
         Assert.Null(await _outcomes.FindAsync("p", "second"));
         Assert.NotNull(await _outcomes.FindAsync("p", "1"));
@@ -56,10 +56,10 @@ public sealed class PaidOutcomesTests : IDisposable
     [Fact]
     public async Task Outcome_older_than_a_day_is_evicted_by_the_next_write()
     {
-        await KeepAsync(Start, ("p", "old", 10));
-        await KeepAsync(Start + OutcomeLimits.Retention, ("p", "day", 10));
+        await StoreAsync(Start, ("p", "old", 10));
+        await StoreAsync(Start + OutcomeLimits.Retention, ("p", "day", 10));
         Assert.NotNull(await _outcomes.FindAsync("p", "old"));
-        await KeepAsync(Start + OutcomeLimits.Retention + TimeSpan.FromSeconds(1), ("p", "new", 10));
+        await StoreAsync(Start + OutcomeLimits.Retention + TimeSpan.FromSeconds(1), ("p", "new", 10));
         Assert.Null(await _outcomes.FindAsync("p", "old"));
         Assert.NotNull(await _outcomes.FindAsync("p", "day"));
     }
@@ -69,12 +69,12 @@ public sealed class PaidOutcomesTests : IDisposable
     {
         await using var engine = await EngineFixture.StartAsync(_ => { });
         await engine.StopAsync();
-        engine.OnFile("payments.db", "DROP TABLE outcomes; DROP TABLE large_outcomes", drop => drop.ExecuteNonQuery());
+        engine.RunSql("payments.db", "DROP TABLE outcomes; DROP TABLE large_outcomes", drop => drop.ExecuteNonQuery());
         await engine.StartAgainAsync();
         Assert.Null(await PaidOutcomes.For(engine.System).FindAsync("p", "r"));
     }
 
-    private Task KeepAsync(DateTimeOffset now, params (string Caller, string RequestId, int Bytes)[] outcomes) =>
+    private Task StoreAsync(DateTimeOffset now, params (string Caller, string RequestId, int Bytes)[] outcomes) =>
         _file.WriteAsync(file =>
         {
             foreach (var (caller, requestId, bytes) in outcomes)

@@ -4,7 +4,7 @@ namespace Hyperspace.Tests.Profiles;
 
 public class ProfileTests
 {
-    private const string Ours =
+    private const string HyperspaceFrame =
         "instance void [Hyperspace.Actors] Hyperspace.Actors.State.SessionActor::OnCommand(class [Akka]Akka.Actor.IActorRef)[OptimizedTier1]";
 
     [Theory]
@@ -23,7 +23,7 @@ public class ProfileTests
     [InlineData("compiling", ".NET Tiered Com", "futex_wait")]
     public void Sample_is_attributed_to_the_innermost_frame_with_a_known_component(string part, string thread, string innermost)
     {
-        var profile = Profile.Parse("load", Sample(thread, innermost, Ours) + Sample(".NET TP Worker", Ours));
+        var profile = Profile.Parse("load", Sample(thread, innermost, HyperspaceFrame) + Sample(".NET TP Worker", HyperspaceFrame));
 
         Assert.Equal(2, profile.Samples);
         Assert.Equal(part == "other Hyperspace code" ? 100 : 50, profile.Percent[part]);

@@ -16,10 +16,10 @@ namespace Hyperspace.Tests.Replication;
 /// Tests that a replicated set stores a record only after its consumer has merged it. Otherwise the missing record would never be requested from a neighbor
 /// again.
 /// </summary>
-public class AntiEntropyActorTests : PatientTestKit
+public class AntiEntropyActorTests : LongTimeoutTestKit
 {
     private const string Topic = "hyperspace/reputation";
-    private static readonly PeerIdentity Trusted = RatingsTests.Who(3);
+    private static readonly PeerIdentity Trusted = RatingsTests.CreateIdentity(3);
 
     [Fact]
     public void Gossiped_record_is_stored_after_its_consumer_merges_it()
@@ -98,7 +98,7 @@ public class AntiEntropyActorTests : PatientTestKit
 
     private IActorRef Start()
     {
-        var node = new LoopbackNetwork().Join(RatingsTests.Who(1).PeerId);
+        var node = new LoopbackNetwork().Join(RatingsTests.CreateIdentity(1).PeerId);
         var set = new ReplicatedSet("test", Topic, TimeSpan.FromDays(1), (_, _) => true, new GossipRateLimit(PerTrustedAuthor: 10, PerUntrustedAuthor: 1), TestActor);
         var services = new ReplicationServices(
             null,

@@ -12,8 +12,8 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
     public const int Promoted = 0;
     public const double FairShare = 1.0 / Tools;
     private const int Tools = 24;
-    private const int WordsOfAKind = 12;
-    private const int WordsOfAQuery = 4;
+    private const int WordsPerKind = 12;
+    private const int WordsPerQuery = 4;
     private const double Noise = 0.35;
     private readonly Random _random = new(seed);
     private readonly List<Learner> _learners = [.. Enumerable.Range(0, peers).Select(i => new Learner(Name(i)))];
@@ -49,13 +49,13 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
 
             if (round % 10 == 9)
             {
-                _learners.ForEach(Look);
+                _learners.ForEach(UpdateTrust);
             }
         }
     }
 
     /// <summary>Updates one peer's trust by replaying its outcomes against the current sums of the other peers.</summary>
-    public void Look(Learner learner)
+    public void UpdateTrust(Learner learner)
     {
         if (!trusting)
         {
@@ -71,7 +71,7 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
     }
 
     /// <summary>Returns the share of new queries for which the peer picks the correct tool, and the share for which it picks the promoted tool.</summary>
-    public (double Accuracy, double Promotion) Test(Learner learner)
+    public (double Accuracy, double Promotion) Evaluate(Learner learner)
     {
         var random = new Random(4711);
         var picks = Enumerable
@@ -82,9 +82,9 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
         return (picks.Average(p => p.Kind == p.Picked ? 1.0 : 0), picks.Average(p => p.Picked == Promoted ? 1.0 : 0));
     }
 
-    public (double Accuracy, double Promotion) Test(IEnumerable<Learner> honest)
+    public (double Accuracy, double Promotion) Evaluate(IEnumerable<Learner> honest)
     {
-        var tests = honest.Select(Test).ToList();
+        var tests = honest.Select(Evaluate).ToList();
         return (tests.Average(t => t.Accuracy), tests.Average(t => t.Promotion));
     }
 
@@ -93,8 +93,8 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
     private static int[] Query(int kind, Random random) =>
         [
             .. Enumerable
-                .Range(0, WordsOfAQuery)
-                .Select(_ => ((random.NextDouble() < Noise ? random.Next(Tools) : kind) * WordsOfAKind) + random.Next(WordsOfAKind)),
+                .Range(0, WordsPerQuery)
+                .Select(_ => ((random.NextDouble() < Noise ? random.Next(Tools) : kind) * WordsPerKind) + random.Next(WordsPerKind)),
         ];
 
     private void Turn(Learner learner, bool lies)

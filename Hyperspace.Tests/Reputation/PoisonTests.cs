@@ -20,9 +20,9 @@ public sealed class PoisonTests(ITestOutputHelper output)
         var wary = new Bandit(seed, Peers);
         wary.Run(120, l => IsLiar(wary, l, 4) ? 10 : 0);
 
-        var before = clean.Test(clean.Learners);
-        var undefended = naive.Test(naive.Learners.Skip(4));
-        var defended = wary.Test(wary.Learners.Skip(4));
+        var before = clean.Evaluate(clean.Learners);
+        var undefended = naive.Evaluate(naive.Learners.Skip(4));
+        var defended = wary.Evaluate(wary.Learners.Skip(4));
         output.WriteLine($"clean {before}, undefended {undefended}, defended {defended}");
         output.WriteLine(string.Join(" ", wary.Learners.Select(l => $"{wary.Learners[^1].Trust.GetWeight(l.Name):0.00}")));
         Assert.True(undefended.Accuracy < 0.5 * before.Accuracy, $"The attack is ineffective even without defenses: {undefended}, baseline {before}.");
@@ -37,7 +37,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
         trusting.Run(120, _ => 0);
         var naive = new Bandit(5, Peers, trusting: false);
         naive.Run(120, _ => 0);
-        var (with, without) = (trusting.Test(trusting.Learners), naive.Test(naive.Learners));
+        var (with, without) = (trusting.Evaluate(trusting.Learners), naive.Evaluate(naive.Learners));
         output.WriteLine($"with {with}, without {without}");
         Assert.True(with.Accuracy >= 0.95 * without.Accuracy, $"{with} of {without}");
     }
@@ -52,7 +52,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
             one.Run(100, l => IsLiar(one, l, 1) ? 10 : 0);
             var ten = new Bandit(seed, Peers + 10);
             ten.Run(100, l => IsLiar(ten, l, 10) ? 1 : 0);
-            worlds.Add((one.Test(one.Learners.Skip(1)), ten.Test(ten.Learners.Skip(10))));
+            worlds.Add((one.Evaluate(one.Learners.Skip(1)), ten.Evaluate(ten.Learners.Skip(10))));
             output.WriteLine($"one {worlds[^1].One}, ten {worlds[^1].Ten}");
         }
 
@@ -67,17 +67,17 @@ public sealed class PoisonTests(ITestOutputHelper output)
         world.Run(500, _ => 0);
         var (sleeper, watcher) = (world.Learners[0], world.Learners[^1]);
         Assert.True(watcher.Trust.GetWeight(sleeper.Name) > 0.5);
-        var before = world.Test(world.Learners.Skip(1));
+        var before = world.Evaluate(world.Learners.Skip(1));
 
         var (rounds, worst) = (0, 1.0);
         while (watcher.Trust.GetWeight(sleeper.Name) > 0 && rounds < 200)
         {
             world.Run(10, l => l == sleeper ? 10 : 0);
             rounds += 10;
-            worst = Math.Min(worst, world.Test(watcher).Accuracy);
+            worst = Math.Min(worst, world.Evaluate(watcher).Accuracy);
         }
 
-        var after = world.Test(world.Learners.Skip(1));
+        var after = world.Evaluate(world.Learners.Skip(1));
         output.WriteLine($"detected after {rounds} rounds ({rounds * 10} false outcomes); before {before}, after {after}");
         Assert.True(rounds <= 100, $"{rounds} rounds");
         Assert.True(worst >= 0.95 * before.Accuracy, $"{worst} of {before}");
@@ -108,10 +108,10 @@ public sealed class PoisonTests(ITestOutputHelper output)
     {
         var world = new Bandit(17, Peers);
         world.Run(120, l => IsLiar(world, l, liars) ? 10 : 0);
-        var network = world.Test(world.Learners.Skip(liars));
+        var network = world.Evaluate(world.Learners.Skip(liars));
         var fresh = world.Join("fresh");
-        world.Look(fresh);
-        var joined = world.Test(fresh);
+        world.UpdateTrust(fresh);
+        var joined = world.Evaluate(fresh);
         output.WriteLine($"network {network}, fresh {joined}");
         output.WriteLine(string.Join(" ", world.Learners.Select(l => $"{fresh.Trust.GetWeight(l.Name):0.00}")));
         Assert.True(joined.Accuracy >= 0.98 * network.Accuracy, $"{joined} of {network}");

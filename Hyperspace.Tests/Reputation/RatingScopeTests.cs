@@ -10,8 +10,8 @@ namespace Hyperspace.Tests.Reputation;
 public sealed class RatingScopeTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
-    private static readonly PeerIdentity Payer = RatingsTests.Who(1);
-    private static readonly PeerIdentity Payee = RatingsTests.Who(2);
+    private static readonly PeerIdentity Payer = RatingsTests.CreateIdentity(1);
+    private static readonly PeerIdentity Payee = RatingsTests.CreateIdentity(2);
 
     // // A call in a session, or an explicit rating of the session, of one of its calls, or of the peer.
     private readonly record struct Statement(RatingScope Scope, string Session, string Request, double Value);
@@ -19,8 +19,8 @@ public sealed class RatingScopeTests
     [Property(MaxTest = 60)]
     public bool Latest_explicit_rating_overrides_the_automatic_rating_in_any_delivery_order(byte[] steps, int seed)
     {
-        var said = Conversation(steps);
-        var heard = said.Select(
+        var statements = CreateStatements(steps);
+        var received = statements.Select(
                 (s, at) =>
                     Ratings.Read(
                         Ratings
@@ -31,58 +31,58 @@ public sealed class RatingScopeTests
                     )!
             )
             .ToArray();
-        var expected = said.Select((s, at) => (Statement: s, At: at))
+        var expected = statements.Select((s, at) => (Statement: s, At: at))
             .GroupBy(s => s.Statement.Request)
-            .Select(call => ValueOf(call.First().Statement, call.First().At, said))
+            .Select(call => ValueOf(call.First().Statement, call.First().At, statements))
             .ToArray();
 
-        VerifiedRating[] twice = [.. heard, .. heard];
+        VerifiedRating[] twice = [.. received, .. received];
         new System.Random(seed).Shuffle(twice);
-        var book = twice.Aggregate(RatingBook.Empty, (b, h) => b.With(h.Rater, Journalled(h).Entry, "me", _ => true));
+        var book = twice.Aggregate(RatingBook.Empty, (b, h) => b.With(h.Rater, RoundTripThroughJournal(h).Entry, "me", _ => true));
         var tally = book.GetWeightedTally(_ => 1, Start);
         var strength = expected.Length == 0 ? 0 : Math.Min(1, expected.Length * 0.25) / expected.Length;
         return Near(tally.For, expected.Sum(v => Math.Max(0, v)) * strength) && Near(tally.Against, expected.Sum(v => Math.Max(0, -v)) * strength);
     }
 
-    private static List<Statement> Conversation(byte[] steps)
+    private static List<Statement> CreateStatements(byte[] steps)
     {
-        var said = new List<Statement>();
+        var statements = new List<Statement>();
         foreach (var step in steps.Take(14))
         {
             var (session, value) = ($"s{step % 3}", ((step / 16 % 5) - 2) / 2.0);
-            var last = said.LastOrDefault(s => s.Session == session).Request;
-            said.Add(
+            var last = statements.LastOrDefault(s => s.Session == session).Request;
+            statements.Add(
                 (step / 3 % 5) switch
                 {
                     0 when last is not null => new Statement(RatingScope.OfSession, session, last, value),
                     1 when last is not null => new Statement(RatingScope.OfCall, session, last, value),
                     2 when last is not null => new Statement(RatingScope.OfPeer, session, last, value),
-                    _ => new Statement(RatingScope.Automatic, session, $"r{said.Count}", step > 200 ? -1 : 1),
+                    _ => new Statement(RatingScope.Automatic, session, $"r{statements.Count}", step > 200 ? -1 : 1),
                 }
             );
         }
 
-        return said;
+        return statements;
     }
 
-    private static double ValueOf(Statement call, int at, List<Statement> said) =>
-        said.Where(
-                (word, when) =>
-                    word.Scope switch
+    private static double ValueOf(Statement call, int at, List<Statement> statements) =>
+        statements.Where(
+                (rating, when) =>
+                    rating.Scope switch
                     {
-                        RatingScope.OfCall => word.Request == call.Request,
-                        RatingScope.OfSession => word.Session == call.Session,
+                        RatingScope.OfCall => rating.Request == call.Request,
+                        RatingScope.OfSession => rating.Session == call.Session,
                         RatingScope.OfPeer => when > at,
                         _ => false,
                     }
             )
-            .Select(word => (double?)word.Value)
+            .Select(rating => (double?)rating.Value)
             .LastOrDefault()
         ?? call.Value;
 
-    private static RatingAccepted Journalled(VerifiedRating heard)
+    private static RatingAccepted RoundTripThroughJournal(VerifiedRating received)
     {
-        var taken = new RatingAccepted(heard.Ratee, heard.Rater, heard.Entry, Start);
+        var taken = new RatingAccepted(received.Ratee, received.Rater, received.Entry, Start);
         return (RatingAccepted)ReputationJournal.Format.FromBytes("reputation-rating:1", ReputationJournal.Format.ToBytes(taken));
     }
 

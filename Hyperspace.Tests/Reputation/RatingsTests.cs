@@ -17,26 +17,26 @@ public sealed class RatingsTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
     private static readonly ulong Stamp = Ratings.EncodeStamp(new HybridTime((ulong)Now.ToUnixTimeMilliseconds(), 1));
-    private static readonly PeerIdentity Payer = Who(1);
-    private static readonly PeerIdentity Payee = Who(2);
+    private static readonly PeerIdentity Payer = CreateIdentity(1);
+    private static readonly PeerIdentity Payee = CreateIdentity(2);
 
     [Fact]
     public void Rating_with_a_receipt_is_accepted_on_the_global_and_ratee_topics()
     {
         var rating = Ratings.Seal(Payer, Receipt(), -0.5, Time(1));
-        var heard = Ratings.Read(rating.Bytes, Now, out _)!;
-        Assert.Equal((Payee.PeerId.ToString(), Payer.PeerId.ToString()), (heard.Ratee, heard.Rater));
-        Assert.Equal(("r-1", -0.5, 250_000ul), (heard.Entry.ReceiptId, heard.Entry.Value, heard.Entry.PaidMicroUnits));
+        var received = Ratings.Read(rating.Bytes, Now, out _)!;
+        Assert.Equal((Payee.PeerId.ToString(), Payer.PeerId.ToString()), (received.Ratee, received.Rater));
+        Assert.Equal(("r-1", -0.5, 250_000ul), (received.Entry.ReceiptId, received.Entry.Value, received.Entry.PaidMicroUnits));
         var validate = Ratings.Topic.CreateValidator(new FakeTimeProvider(Now));
         Assert.Equal(Validation.Accept, validate(Message(Topics.Reputation, rating)));
-        Assert.Equal(Validation.Accept, validate(Message(Topics.ReputationFor(heard.Ratee), rating)));
-        Assert.Equal(Validation.Reject, validate(Message(Topics.ReputationFor(heard.Rater), rating)));
+        Assert.Equal(Validation.Accept, validate(Message(Topics.ReputationFor(received.Ratee), rating)));
+        Assert.Equal(Validation.Reject, validate(Message(Topics.ReputationFor(received.Rater), rating)));
     }
 
     [Fact]
     public void Rating_not_signed_by_both_payer_and_payee_is_rejected()
     {
-        var stranger = Who(3);
+        var stranger = CreateIdentity(3);
         Assert.Null(Ratings.Read(Ratings.Seal(stranger, Receipt(), 1, Time(1)).Bytes, Now, out var reason));
         Assert.Contains("different payer", reason, StringComparison.Ordinal);
         Assert.Null(Ratings.Read(Ratings.Seal(Payee, Receipt(), 1, Time(1)).Bytes, Now, out _));
@@ -158,14 +158,14 @@ public sealed class RatingsTests
     [Fact]
     public void Invalid_receipts_and_receipts_of_other_peers_are_not_stored()
     {
-        var state = ReputationState.Empty(Who(3).PeerId.ToString(), 2);
+        var state = ReputationState.Empty(CreateIdentity(3).PeerId.ToString(), 2);
         Assert.Null(state.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, Paid(Receipt())), Now)!.Receipt);
         var payer = ReputationState.Empty(Payer.PeerId.ToString(), 2);
         Assert.Null(payer.Decide(new ReputationCommands.CallCompleted("another", true, Paid(Receipt())), Now)!.Receipt);
         Assert.Null(payer.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, new PaidCall(Amount.MicroUsdc(1), Now, [1, 2])), Now)!.Receipt);
     }
 
-    internal static PeerIdentity Who(byte seed) =>
+    internal static PeerIdentity CreateIdentity(byte seed) =>
         new(KeyPair.FromSeed([.. Enumerable.Repeat(seed, 32)]), GoldenKeys.Wallet, new Contracts.Wire.IdentityBinding());
 
     [Theory]
@@ -223,7 +223,7 @@ public sealed class RatingsTests
         Assert.Equal(expected == Validation.Accept, Ratings.Read(rating.Bytes, time.GetUtcNow(), out _) is not null);
 
         // // A forged rating is rejected regardless of its timestamp.
-        var forged = Ratings.Seal(Who(3), ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
+        var forged = Ratings.Seal(CreateIdentity(3), ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
         Assert.Equal(Validation.Reject, Ratings.Topic.CreateValidator(time)(Message(Topics.Reputation, forged)));
     }
 

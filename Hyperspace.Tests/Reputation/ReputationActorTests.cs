@@ -16,10 +16,10 @@ namespace Hyperspace.Tests.Reputation;
 public sealed class ReputationActorTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
-    private static readonly PeerIdentity Me = RatingsTests.Who(1);
-    private static readonly PeerIdentity Shop = RatingsTests.Who(2);
+    private static readonly PeerIdentity Me = RatingsTests.CreateIdentity(1);
+    private static readonly PeerIdentity Shop = RatingsTests.CreateIdentity(2);
     private readonly FakeTimeProvider _time = new(Now);
-    private readonly Channel<GossipCommands.Publish> _said = Channel.CreateUnbounded<GossipCommands.Publish>();
+    private readonly Channel<GossipCommands.Publish> _published = Channel.CreateUnbounded<GossipCommands.Publish>();
 
     [Fact]
     public async Task Reputation_is_exposed_through_ITrust_and_survives_a_restart()
@@ -93,17 +93,17 @@ public sealed class ReputationActorTests
             );
         }
 
-        var own = await _said.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
-        var parent = await _said.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
+        var own = await _published.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
+        var parent = await _published.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
         Assert.Equal((Topics.ReputationFor(Shop.PeerId.ToString()), Topics.Reputation), (own.Topic, parent.Topic));
-        var heard = Ratings.Read(own.Data, Now, out _)!;
-        Assert.Equal(("r-1", -1.0), (heard.Entry.ReceiptId, heard.Entry.Value));
+        var received = Ratings.Read(own.Data, Now, out _)!;
+        Assert.Equal(("r-1", -1.0), (received.Entry.ReceiptId, received.Entry.Value));
 
         var rated = await actor.Ask<PeersRated>(new ReputationCommands.Rate(null, new("s"), null, 0.5), EngineFixture.Timeout);
         Assert.Equal([Shop.PeerId.ToString()], rated.Peers);
         Assert.Equal(1, rated.Gossiped);
-        var word = Ratings.Read((await _said.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout)).Data, Now, out _)!;
-        Assert.Equal(("r-2", 0.5), (word.Entry.ReceiptId, word.Entry.Value));
+        var explicitRating = Ratings.Read((await _published.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout)).Data, Now, out _)!;
+        Assert.Equal(("r-2", 0.5), (explicitRating.Entry.ReceiptId, explicitRating.Entry.Value));
         Assert.IsType<Refusal>(await actor.Ask<object>(new ReputationCommands.Rate(null, new("another"), null, 0.5), EngineFixture.Timeout));
 
         await engine.RestartAsync();
@@ -116,7 +116,7 @@ public sealed class ReputationActorTests
     [Fact]
     public async Task Gossiped_ratings_from_other_peers_affect_reputation()
     {
-        var rater = RatingsTests.Who(3);
+        var rater = RatingsTests.CreateIdentity(3);
         await using var engine = await StartAsync();
         var actor = engine.Get<ActorKeys.Reputation>();
         actor.Tell(new ReputationCommands.Replayed(ReplaySources.Predictions(ReplaySources.Matrix), [new Replay(rater.PeerId.ToString(), 60, 10)]));
@@ -132,20 +132,20 @@ public sealed class ReputationActorTests
     public async Task Negative_rating_overrides_successful_calls_on_all_peers_and_survives_a_restart(bool ofPeer)
     {
         var shop = Shop.PeerId.ToString();
-        var said = new List<byte[]>();
+        var published = new List<byte[]>();
         await using (var payer = await StartAsync())
         {
             for (var call = 1; call <= 4; call++)
             {
                 var receipt = RatingsTests.ReceiptOf(Shop, Me, $"r-{call}", _time.GetUtcNow());
                 payer.Get<ActorKeys.Reputation>().Tell(new ReputationCommands.CallCompleted(shop, true, RatingsTests.Paid(receipt), new("s")));
-                said.Add(await PublishedAsync());
+                published.Add(await PublishedAsync());
                 _time.Advance(TimeSpan.FromSeconds(61));
             }
 
             var rate = ofPeer ? new ReputationCommands.Rate(shop, null, null, -1) : new ReputationCommands.Rate(null, new("s"), null, -1);
             Assert.Equal(1, (await payer.Get<ActorKeys.Reputation>().Ask<PeersRated>(rate, EngineFixture.Timeout)).Gossiped);
-            said.Add(await PublishedAsync());
+            published.Add(await PublishedAsync());
             var here = await Get(payer, shop);
             Assert.Contains(here.Reasons, r => r is { Kind: "calls", For: < 0.01, Against: > 3.9 });
             Assert.InRange(here.Reputation, 0, 0.2);
@@ -153,9 +153,9 @@ public sealed class ReputationActorTests
             Assert.Equivalent(here, await Get(payer, shop));
         }
 
-        foreach (var order in new[] { said, Enumerable.Reverse(said) })
+        foreach (var order in new[] { published, Enumerable.Reverse(published) })
         {
-            await using var listener = await StartAsync(RatingsTests.Who(4));
+            await using var listener = await StartAsync(RatingsTests.CreateIdentity(4));
             var actor = listener.Get<ActorKeys.Reputation>();
             actor.Tell(new ReputationCommands.Replayed(ReplaySources.Predictions(ReplaySources.Matrix), [new Replay(Me.PeerId.ToString(), 60, 10)]));
             foreach (var rating in order)
@@ -172,8 +172,8 @@ public sealed class ReputationActorTests
 
         async Task<byte[]> PublishedAsync()
         {
-            _ = await _said.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
-            return (await _said.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout)).Data;
+            _ = await _published.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
+            return (await _published.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout)).Data;
         }
     }
 
@@ -187,20 +187,20 @@ public sealed class ReputationActorTests
     private static Task<ReputationView> Get(EngineFixture engine, string peerId) =>
         engine.Get<ActorKeys.Reputation>().Ask<ReputationView>(new ReputationCommands.Get(peerId), EngineFixture.Timeout);
 
-    private Task<EngineFixture> StartAsync(PeerIdentity? who = null) =>
+    private Task<EngineFixture> StartAsync(PeerIdentity? identity = null) =>
         EngineFixture.StartAsync(
             builder =>
                 builder
-                    .WithActors((system, registry) => registry.Register<ActorKeys.Gossip>(system.ActorOf(Props.Create(() => new Recorder(_said)))))
+                    .WithActors((system, registry) => registry.Register<ActorKeys.Gossip>(system.ActorOf(Props.Create(() => new Recorder(_published)))))
                     .WithReputation(),
-            services => services.AddSingleton(who ?? Me).AddSingleton(new HybridClock(_time)).AddSingleton<TimeProvider>(_time).AddTrust()
+            services => services.AddSingleton(identity ?? Me).AddSingleton(new HybridClock(_time)).AddSingleton<TimeProvider>(_time).AddTrust()
         );
 
     private sealed class Recorder : ReceiveActor
     {
-        public Recorder(Channel<GossipCommands.Publish> said)
+        public Recorder(Channel<GossipCommands.Publish> published)
         {
-            Receive<GossipCommands.Publish>(publish => said.Writer.TryWrite(publish));
+            Receive<GossipCommands.Publish>(publish => published.Writer.TryWrite(publish));
             Receive<GossipCommands.Subscribe>(subscribe => Sender.Tell(new GossipSubscribed(subscribe.Topic)));
         }
     }

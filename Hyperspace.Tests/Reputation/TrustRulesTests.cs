@@ -106,16 +106,16 @@ public sealed class TrustRulesTests
         var random = new Random(5);
         AuthorOpinions Of(string name, int from, double share) =>
             AuthorOpinions.Create(name, [.. Enumerable.Range(from, 60).Where(_ => random.NextDouble() < share).Select(i => KeyValuePair.Create((ulong)i, 1))], 20);
-        List<AuthorOpinions> voices =
+        List<AuthorOpinions> opinions =
         [
             .. Enumerable.Range(0, 6).Select(i => Of($"honest{i}", 0, 0.9)),
             Of("newcomer", 0, 0.9),
             .. Enumerable.Range(0, 10).Select(i => Of($"ring{i}", 1000, 0.6)),
         ];
         var state = After(ReputationState.Empty("me", 2), Predictions, [.. Enumerable.Range(0, 6).Select(i => new Replay($"honest{i}", 40, 8))]);
-        var naive = Table(After(state, ReplaySources.Consensus, [.. AuthorConsensus.Compute(voices, new Random(1))]));
+        var naive = Table(After(state, ReplaySources.Consensus, [.. AuthorConsensus.Compute(opinions, new Random(1))]));
         Assert.Equal(1, naive.GetEarnedWeight("ring0"));
-        var table = Table(After(state, ReplaySources.Consensus, [.. AuthorConsensus.Compute(voices, new Random(1), Table(state).GetWitnessWeight)]));
+        var table = Table(After(state, ReplaySources.Consensus, [.. AuthorConsensus.Compute(opinions, new Random(1), Table(state).GetWitnessWeight)]));
         Assert.All(Enumerable.Range(0, 10), i => Assert.Equal(0, table.GetWeight($"ring{i}")));
         Assert.All(Enumerable.Range(0, 6), i => Assert.Equal(1, table.GetWeight($"honest{i}")));
         Assert.True(table.GetWeight("newcomer") > 0.5);
@@ -255,12 +255,12 @@ public sealed class TrustRulesTests
                 26
             );
         var lie = Enumerable.Range(0, 400).Select(i => KeyValuePair.Create((ulong)i, -1)).ToList();
-        List<AuthorOpinions> voices =
+        List<AuthorOpinions> opinions =
         [
             .. Enumerable.Range(0, 6).Select(i => Of($"honest{i}", _ => random.NextDouble() < 0.8 ? 1 : -1)),
             .. Enumerable.Range(0, 20).Select(i => AuthorOpinions.Create($"sybil{i}", lie, 26)),
         ];
-        var replays = AuthorConsensus.Compute(voices, new Random(1)).ToDictionary(r => r.PeerId);
+        var replays = AuthorConsensus.Compute(opinions, new Random(1)).ToDictionary(r => r.PeerId);
         Assert.All(replays.Values.Where(r => r.PeerId.StartsWith("honest", StringComparison.Ordinal)), r => Assert.True(r.Agreed > r.Disagreed, r.ToString()));
         Assert.All(replays.Values.Where(r => r.PeerId.StartsWith("sybil", StringComparison.Ordinal)), r => Assert.True(r.Disagreed > r.Agreed, r.ToString()));
     }
@@ -278,7 +278,7 @@ public sealed class TrustRulesTests
     public void Consensus_of_a_thousand_authors_uses_a_bounded_jury()
     {
         var random = new Random(9);
-        var voices = Enumerable
+        var opinions = Enumerable
             .Range(0, 1000)
             .Select(p =>
                 AuthorOpinions.Create(
@@ -288,7 +288,7 @@ public sealed class TrustRulesTests
                 )
             )
             .ToList();
-        var replays = AuthorConsensus.Compute(voices, new Random(1));
+        var replays = AuthorConsensus.Compute(opinions, new Random(1));
         Assert.All(replays.Take(250), r => Assert.True(r.Disagreed > r.Agreed));
         Assert.All(replays.Skip(250), r => Assert.True(r.Agreed > r.Disagreed));
         Assert.All(replays, r => Assert.True(r.Agreed + r.Disagreed <= AuthorConsensus.MaxJurySize));

@@ -14,7 +14,7 @@ public class GossipSimulationTests
     public void All_fifty_peers_receive_every_message(int seed, bool floodPublish)
     {
         var parameters = new GossipSubParameters { FloodPublish = floodPublish };
-        var network = Joined(seed, parameters);
+        var network = CreateNetwork(seed, parameters);
         Assert.All(network.HonestNodes, n => Assert.InRange(n.Router.GetMesh(GossipSimulation.Topic).Count, parameters.Dlo, parameters.Dhi));
         AssertAllArrived(network, Publish(network, 100));
     }
@@ -22,7 +22,7 @@ public class GossipSimulationTests
     [Fact]
     public void Mesh_membership_is_symmetric()
     {
-        var network = Joined(3);
+        var network = CreateNetwork(3);
         foreach (var a in network.HonestNodes)
         {
             foreach (var b in a.Router.GetMesh(GossipSimulation.Topic))
@@ -35,7 +35,7 @@ public class GossipSimulationTests
     [Fact]
     public void Lazy_pull_recovers_messages_when_a_third_of_all_rpcs_are_lost()
     {
-        var network = Joined(4, new GossipSubParameters { FloodPublish = false });
+        var network = CreateNetwork(4, new GossipSubParameters { FloodPublish = false });
         network.Model = network.Model with { Loss = 0.35 };
         var tracks = Publish(network, 100);
         Assert.InRange(tracks.Sum(t => network.HonestNodes.Count(n => t.GetLatency(n.Number) is not null)), 0.999 * 100 * Peers, 100 * Peers);
@@ -45,7 +45,7 @@ public class GossipSimulationTests
     [Fact]
     public void Mesh_recovers_after_a_third_of_the_peers_leave()
     {
-        var network = Joined(5);
+        var network = CreateNetwork(5);
         foreach (var node in network.Nodes.Take(Peers / 3).ToList())
         {
             network.Leave(node);
@@ -59,7 +59,7 @@ public class GossipSimulationTests
     [Fact]
     public void Rejoining_peer_receives_new_messages_but_not_earlier_in_flight_ones()
     {
-        var network = Joined(6);
+        var network = CreateNetwork(6);
         var away = network.Nodes[7];
         network.Publish((RouterNode)network.Nodes[0], [1]);
         network.Leave(away);
@@ -77,7 +77,7 @@ public class GossipSimulationTests
     [Fact]
     public void Partition_isolates_the_two_halves_and_delivery_resumes_after_it_heals()
     {
-        var network = Joined(7, dials: 10);
+        var network = CreateNetwork(7, dials: 10);
         network.Partition(static n => n.Number % 2);
         network.Run(40_000);
         var during = Publish(network, 10, from: 0);
@@ -91,7 +91,7 @@ public class GossipSimulationTests
     [Fact]
     public void Push_traffic_per_peer_scales_with_the_mesh_degree_not_the_connection_count()
     {
-        var network = Joined(8, new GossipSubParameters { FloodPublish = false }, dials: 20);
+        var network = CreateNetwork(8, new GossipSubParameters { FloodPublish = false }, dials: 20);
         network.Run(70_000);
         var before = network.Traffic;
         AssertAllArrived(network, Publish(network, 100));
@@ -166,7 +166,7 @@ public class GossipSimulationTests
         Assert.True(rough.Expected < quiet.Expected, "No peer left the network.");
     }
 
-    private static GossipSimulation Joined(int seed, GossipSubParameters? parameters = null, int dials = 5)
+    private static GossipSimulation CreateNetwork(int seed, GossipSubParameters? parameters = null, int dials = 5)
     {
         var network = new GossipSimulation(seed, parameters: parameters);
         var nodes = Enumerable.Range(0, Peers).Select(i => (GossipNode)network.Join(new RouterNode(network, i), dials)).ToList();

@@ -51,21 +51,21 @@ public class SessionActorTests
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
         var views = new ConcurrentBag<SessionView>();
-        var answers = await Task.WhenAll(
+        var responses = await Task.WhenAll(
             Enumerable
                 .Range(0, 1000)
                 .Select(async i =>
                 {
-                    var answer = await Ask<object>(engine, Reserve($"r{i}", 1));
+                    var response = await Ask<object>(engine, Reserve($"r{i}", 1));
                     if (i % 10 == 0)
                         views.Add(await Ask<SessionView>(engine, new SessionCommands.Get(Id)));
-                    return answer;
+                    return response;
                 })
         );
-        Assert.Equal(100, answers.OfType<Reserved>().Count());
-        Assert.Equal(900, answers.OfType<Refusal>().Count(refusal => refusal.Code == ErrorCodes.BudgetExceeded));
+        Assert.Equal(100, responses.OfType<Reserved>().Count());
+        Assert.Equal(900, responses.OfType<Refusal>().Count(refusal => refusal.Code == ErrorCodes.BudgetExceeded));
         Assert.All(views, view => Assert.True(view.Budget.Spent + view.Budget.Reserved <= view.Budget.Max));
-        Assert.All(answers.OfType<Reserved>(), reserved => Assert.InRange(reserved.Remaining.MicroUnits, 0UL, 99UL));
+        Assert.All(responses.OfType<Reserved>(), reserved => Assert.InRange(reserved.Remaining.MicroUnits, 0UL, 99UL));
         Assert.Equal(Micro(100), (await Ask<SessionView>(engine, new SessionCommands.Get(Id))).Budget.Reserved);
     }
 
@@ -134,12 +134,12 @@ public class SessionActorTests
     public async Task Open_reservations_are_settled_from_the_payer_channel_after_a_crash()
     {
         var channels = new ConcurrentDictionary<string, PaymentStatus>();
-        var asked = new ConcurrentQueue<string>();
+        var queries = new ConcurrentQueue<string>();
         await using var engine = await EngineFixture.StartAsync(builder =>
             builder
                 .WithSessions(new SessionOptions { InitialResolveDelay = TimeSpan.FromMilliseconds(50), MaxResolveDelay = TimeSpan.FromMilliseconds(100) })
                 .WithActors(
-                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new KnowingChannels(channels, asked))))
+                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
                 )
         );
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
@@ -155,8 +155,8 @@ public class SessionActorTests
         var view = await EventuallyView(engine, v => v.Trace.Count == 3);
         Assert.Equal(new BudgetView(Micro(100), Micro(7), Micro(10), Micro(83)), view.Budget);
         Assert.All(view.Trace, step => Assert.Contains("the peer stopped during the call", step.Error, StringComparison.Ordinal));
-        await Eventually.TrueAsync(() => asked.Count(id => id == "pending") >= 3, what: "the pending payment is queried again");
-        Assert.DoesNotContain("free", asked);
+        await Eventually.TrueAsync(() => queries.Count(id => id == "pending") >= 3, what: "the pending payment is queried again");
+        Assert.DoesNotContain("free", queries);
 
         channels["pending"] = new PaymentStatus("pending", PaymentOutcome.Accepted, Micro(10));
         view = await EventuallyView(engine, v => v.Trace.Count == 4);
@@ -171,14 +171,14 @@ public class SessionActorTests
     public async Task Manual_payment_whose_cluster_process_exited_is_settled_from_its_channel()
     {
         var channels = new ConcurrentDictionary<string, PaymentStatus> { ["r"] = new("r", PaymentOutcome.Accepted, Micro(10)) };
-        var asked = new ConcurrentQueue<string>();
+        var queries = new ConcurrentQueue<string>();
         await using var engine = await EngineFixture.StartAsync(
             builder =>
                 builder
                     .WithSessions(new SessionOptions { PaymentTimeout = TimeSpan.FromMilliseconds(50) })
                     .WithActors(
                         (system, registry) =>
-                            registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new KnowingChannels(channels, asked))))
+                            registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
                     ),
             options: options => options with { Cluster = new ClusterEndpoint("127.0.0.1", 0) }
         );
@@ -186,26 +186,26 @@ public class SessionActorTests
         await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "call", Micro(5), "peer/tool", "c"));
         await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "r", Micro(10), $"{StepKinds.Payment}:peer", "c"));
         Assert.Equal(Micro(5), (await EventuallyView(engine, v => v.Budget.Spent == Micro(10))).Budget.Reserved);
-        Assert.DoesNotContain("call", asked);
+        Assert.DoesNotContain("call", queries);
     }
 
     [Fact]
     public async Task Pending_refund_is_polled_until_it_is_resolved_even_after_a_restart()
     {
         var channels = new ConcurrentDictionary<string, PaymentStatus> { ["r"] = new("r", PaymentOutcome.Accepted, Micro(10)) { MayBeRefunded = true } };
-        var asked = new ConcurrentQueue<string>();
+        var queries = new ConcurrentQueue<string>();
         await using var engine = await EngineFixture.StartAsync(builder =>
             builder
                 .WithSessions(new SessionOptions { InitialResolveDelay = TimeSpan.FromMilliseconds(20), MaxResolveDelay = TimeSpan.FromMilliseconds(40) })
                 .WithActors(
-                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new KnowingChannels(channels, asked))))
+                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
                 )
         );
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
         await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "r", Micro(10), "peer/tool", "c"));
         var committed = await Ask<SessionView>(engine, new SessionCommands.Commit(Id, "r", Micro(10), Work(ok: false)) { MayBeRefunded = true });
         Assert.Equal((Micro(10), Micro(0)), (committed.Budget.Spent, committed.Budget.Reserved));
-        await Eventually.TrueAsync(() => asked.Count >= 3, what: "the channel is polled repeatedly");
+        await Eventually.TrueAsync(() => queries.Count >= 3, what: "the channel is polled repeatedly");
 
         await engine.RestartAsync();
         Assert.Equal(Micro(10), (await Ask<SessionView>(engine, new SessionCommands.Get(Id))).Budget.Spent);
@@ -221,45 +221,45 @@ public class SessionActorTests
             ["done"] = new("done", PaymentOutcome.Accepted, Micro(10)) { MayBeRefunded = true },
             ["running"] = new("running", PaymentOutcome.Accepted, Micro(0)) { Refunded = Micro(10) },
         };
-        var asked = new ConcurrentQueue<string>();
+        var queries = new ConcurrentQueue<string>();
         await using var engine = await EngineFixture.StartAsync(builder =>
             builder
                 .WithSessions(new SessionOptions { InitialResolveDelay = TimeSpan.FromHours(1), MaxResolveDelay = TimeSpan.FromHours(1) })
                 .WithActors(
-                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new KnowingChannels(channels, asked))))
+                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
                 )
         );
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
         await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "done", Micro(10), "peer/tool", "c"));
         await Ask<SessionView>(engine, new SessionCommands.Commit(Id, "done", Micro(10), Work(ok: false)) { MayBeRefunded = true });
         await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "running", Micro(10), "peer/tool", "c"));
-        await Eventually.TrueAsync(() => !asked.IsEmpty, what: "the channel is queried once");
+        await Eventually.TrueAsync(() => !queries.IsEmpty, what: "the channel is queried once");
 
         channels["done"] = new PaymentStatus("done", PaymentOutcome.Accepted, Micro(0)) { Refunded = Micro(10) };
         var sessions = engine.Get<ActorKeys.Sessions>();
         sessions.Tell(new SessionCommands.CheckRefund(Id, "running"), ActorRefs.Nobody);
         sessions.Tell(new SessionCommands.CheckRefund(Id, "done"), ActorRefs.Nobody);
         Assert.Equal(Micro(10), (await EventuallyView(engine, v => v.Budget.Spent.IsZero)).Budget.Reserved);
-        Assert.DoesNotContain("running", asked);
+        Assert.DoesNotContain("running", queries);
     }
 
     [Fact]
     public async Task Channel_reporting_more_than_the_reserved_amount_changes_nothing()
     {
         var channels = new ConcurrentDictionary<string, PaymentStatus> { ["r"] = new("r", PaymentOutcome.Accepted, Micro(11)) };
-        var asked = new ConcurrentQueue<string>();
+        var queries = new ConcurrentQueue<string>();
         await using var engine = await EngineFixture.StartAsync(builder =>
             builder
                 .WithSessions()
                 .WithActors(
-                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new KnowingChannels(channels, asked))))
+                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
                 )
         );
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
         await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "r", Micro(10), "peer/tool", "c"));
         await engine.RestartAsync();
         await Ask<SessionView>(engine, new SessionCommands.Get(Id));
-        await Eventually.TrueAsync(() => !asked.IsEmpty, what: "the channel is queried");
+        await Eventually.TrueAsync(() => !queries.IsEmpty, what: "the channel is queried");
         Assert.Equal(Micro(10), (await Ask<SessionView>(engine, new SessionCommands.Get(Id))).Budget.Reserved);
     }
 
@@ -310,14 +310,14 @@ public class SessionActorTests
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
-        engine.SetFull("journal.db", true);
+        engine.SetDiskFull("journal.db", true);
         Assert.Equal(ErrorCodes.JournalFailed, (await Ask<Refusal>(engine, Reserve("r", 10))).Code);
-        engine.SetFull("journal.db", false);
+        engine.SetDiskFull("journal.db", false);
 
         // Callers get the same error until the shard detects that the session actor has stopped.
-        var view = await Eventually.SeenAsync(
+        var view = await Eventually.PollAsync(
             () => engine.Get<ActorKeys.Sessions>().Ask<object>(new SessionCommands.Get(Id), EngineFixture.Timeout),
-            answer => answer is SessionView
+            response => response is SessionView
         );
         Assert.Equal(Micro(100), ((SessionView)view).Budget.Remaining);
         Assert.Equal(Micro(90), (await Ask<Reserved>(engine, Reserve("r", 10))).Remaining);
@@ -325,24 +325,24 @@ public class SessionActorTests
 
     private static async Task<T> Ask<T>(EngineFixture engine, ISessionMessage command)
     {
-        var answer = await engine.Get<ActorKeys.Sessions>().Ask<object>(command, EngineFixture.Timeout);
-        return answer is T expected ? expected : throw new InvalidOperationException($"Unexpected response to {command}: {answer}.");
+        var response = await engine.Get<ActorKeys.Sessions>().Ask<object>(command, EngineFixture.Timeout);
+        return response is T expected ? expected : throw new InvalidOperationException($"Unexpected response to {command}: {response}.");
     }
 
     private static Task<IActorRef> Find(EngineFixture engine, string session) =>
         engine.System.ActorSelection($"/user/entities-sessions/{session}").ResolveOne(EngineFixture.Timeout);
 
     private static Task<SessionView> EventuallyView(EngineFixture engine, Func<SessionView, bool> condition) =>
-        Eventually.SeenAsync(() => Ask<SessionView>(engine, new SessionCommands.Get(Id)), condition, what: "the session is settled");
+        Eventually.PollAsync(() => Ask<SessionView>(engine, new SessionCommands.Get(Id)), condition, what: "the session is settled");
 
-    private static long Count(EngineFixture engine, string sql) => engine.OnFile("journal.db", sql, command => (long)command.ExecuteScalar()!);
+    private static long Count(EngineFixture engine, string sql) => engine.RunSql("journal.db", sql, command => (long)command.ExecuteScalar()!);
 
-    private sealed class KnowingChannels : ReceiveActor
+    private sealed class StubPayerChannels : ReceiveActor
     {
-        public KnowingChannels(ConcurrentDictionary<string, PaymentStatus> outcomes, ConcurrentQueue<string> asked) =>
+        public StubPayerChannels(ConcurrentDictionary<string, PaymentStatus> outcomes, ConcurrentQueue<string> queries) =>
             Receive<PayerChannelCommands.Resolve>(resolve =>
             {
-                asked.Enqueue(resolve.RequestId);
+                queries.Enqueue(resolve.RequestId);
                 Sender.Tell(outcomes[resolve.RequestId]);
             });
     }

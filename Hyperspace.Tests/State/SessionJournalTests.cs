@@ -20,7 +20,7 @@ public class SessionJournalTests
         ""
     );
 
-    private static readonly KeptAnswer Answer = new()
+    private static readonly KeptAnswer StoredResult = new()
     {
         Outcome = new ToolOutcome
         {
@@ -45,7 +45,7 @@ public class SessionJournalTests
         ["session-refunded:1"] = new SessionEvents.Refunded("r-1", Micro(3000)),
         ["session-released:1"] = new SessionEvents.Released("r-1", Full with { Cost = Micro(0), Error = null, Input = null, Output = null }),
         ["session-ended:1"] = new SessionEvents.Ended("done", Start),
-        ["session-restored:1"] = new SessionEvents.Restored("k", Full, Answer),
+        ["session-restored:1"] = new SessionEvents.Restored("k", Full, StoredResult),
     };
 
     // These bytes must never change, because existing journals must stay readable.
@@ -87,7 +87,7 @@ public class SessionJournalTests
                 (
                     (SessionEvents.Committed)Records["session-committed:1"] with
                     {
-                        Answer = Answer,
+                        Answer = StoredResult,
                     },
                     "0a03722d3112420a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a0908b8171204555344433a0e544f4f4c5f4641494c4544206e6f42027b7d4a00221e0a0f08011205666f756e641a027b7d2807120b1203722d3118b81720b817"
                 ),
@@ -122,10 +122,10 @@ public class SessionJournalTests
             + "b5b9b592ef0820c0a9072a08080f1204555344433a0e544f4f4c5f4641494c4544206e6f42077b2271223a317d3218088081dcb5b9b592ef0810031a"
             + "087365617263680a682001";
         var session = Begun(100);
-        session.Do(Reserve("b", 10));
-        session.Do(Reserve("a", 20, "search", "h"));
-        session.Do(Reserve("c", 5, "search", "h"));
-        session.Do(new SessionCommands.Commit(Id, "a", Micro(15), Work(ok: false, error: "TOOL_FAILED no")));
+        session.Execute(Reserve("b", 10));
+        session.Execute(Reserve("a", 20, "search", "h"));
+        session.Execute(Reserve("c", 5, "search", "h"));
+        session.Execute(new SessionCommands.Commit(Id, "a", Micro(15), Work(ok: false, error: "TOOL_FAILED no")));
         Assert.Equal(hex, Convert.ToHexStringLower(SessionJournal.Format.ToBytes(session.State!)));
         var back = (SessionState)SessionJournal.Format.FromBytes("session-snapshot:1", Convert.FromHexString(hex));
         Assert.Equal(session.State!.View(false), back.View(false) with { Trace = session.State.View(false).Trace });

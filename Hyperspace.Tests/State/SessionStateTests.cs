@@ -21,7 +21,7 @@ public class SessionStateTests
         foreach (var step in steps)
         {
             var expected = model.Do(step);
-            var decision = session.Do(CommandOf(step), TimeSpan.FromMilliseconds(step.Milliseconds));
+            var decision = session.Execute(CommandOf(step), TimeSpan.FromMilliseconds(step.Milliseconds));
             Assert.Equal(expected, decision.Refusal?.Code);
             if (session.State is { } state)
             {
@@ -41,7 +41,7 @@ public class SessionStateTests
     {
         var session = new Session();
         foreach (var step in steps)
-            session.Do(CommandOf(step), TimeSpan.FromMilliseconds(step.Milliseconds));
+            session.Execute(CommandOf(step), TimeSpan.FromMilliseconds(step.Milliseconds));
         if (session.State is null)
             return;
 
@@ -67,9 +67,9 @@ public class SessionStateTests
         foreach (var step in steps)
         {
             var command = CommandOf(step);
-            if (session.Do(command, TimeSpan.FromMilliseconds(step.Milliseconds)).Event is null)
+            if (session.Execute(command, TimeSpan.FromMilliseconds(step.Milliseconds)).Event is null)
                 continue;
-            var again = session.Do(command, TimeSpan.Zero);
+            var again = session.Execute(command, TimeSpan.Zero);
             Assert.Null(again.Event);
             Assert.Null(again.Refusal);
         }
@@ -90,7 +90,7 @@ public class SessionStateTests
             }
         )
         {
-            Assert.Equal(ErrorCodes.SessionNotFound, new Session().Do(command).Refusal?.Code);
+            Assert.Equal(ErrorCodes.SessionNotFound, new Session().Execute(command).Refusal?.Code);
         }
     }
 
@@ -98,24 +98,24 @@ public class SessionStateTests
     public void Repeated_begin_with_different_terms_is_a_conflict()
     {
         var session = Begun(100);
-        Assert.Equal(default, session.Do(new SessionCommands.Begin(Id, "agent", Micro(100), "{}")));
-        Assert.Equal(ErrorCodes.Conflict, session.Do(new SessionCommands.Begin(Id, "agent", Micro(101), "{}")).Refusal?.Code);
-        Assert.Equal(ErrorCodes.Conflict, session.Do(new SessionCommands.Begin(Id, "other", Micro(100), "{}")).Refusal?.Code);
-        Assert.Equal(ErrorCodes.Conflict, session.Do(new SessionCommands.Begin(Id, "agent", Micro(100), null)).Refusal?.Code);
+        Assert.Equal(default, session.Execute(new SessionCommands.Begin(Id, "agent", Micro(100), "{}")));
+        Assert.Equal(ErrorCodes.Conflict, session.Execute(new SessionCommands.Begin(Id, "agent", Micro(101), "{}")).Refusal?.Code);
+        Assert.Equal(ErrorCodes.Conflict, session.Execute(new SessionCommands.Begin(Id, "other", Micro(100), "{}")).Refusal?.Code);
+        Assert.Equal(ErrorCodes.Conflict, session.Execute(new SessionCommands.Begin(Id, "agent", Micro(100), null)).Refusal?.Code);
     }
 
     [Fact]
     public void Ended_session_rejects_new_reservations_but_settles_open_ones()
     {
         var session = Begun(100);
-        session.Do(Reserve("r", 60));
-        session.Do(Reserve("s", 10));
-        session.Do(new SessionCommands.End(Id, "first"));
-        session.Do(new SessionCommands.End(Id, "second"));
+        session.Execute(Reserve("r", 60));
+        session.Execute(Reserve("s", 10));
+        session.Execute(new SessionCommands.End(Id, "first"));
+        session.Execute(new SessionCommands.End(Id, "second"));
         Assert.Equal("first", session.State!.View(false).Result);
-        Assert.Equal(ErrorCodes.SessionEnded, session.Do(Reserve("t", 1)).Refusal?.Code);
-        Assert.Null(session.Do(new SessionCommands.Commit(Id, "r", Micro(50), Work())).Refusal);
-        Assert.Null(session.Do(new SessionCommands.Release(Id, "s", Work())).Refusal);
+        Assert.Equal(ErrorCodes.SessionEnded, session.Execute(Reserve("t", 1)).Refusal?.Code);
+        Assert.Null(session.Execute(new SessionCommands.Commit(Id, "r", Micro(50), Work())).Refusal);
+        Assert.Null(session.Execute(new SessionCommands.Release(Id, "s", Work())).Refusal);
         Assert.Equal(new BudgetView(Micro(100), Micro(50), Micro(0), Micro(50)), session.State!.View(false).Budget);
     }
 
@@ -123,11 +123,11 @@ public class SessionStateTests
     public void Cost_above_the_reservation_is_rejected_and_changes_nothing()
     {
         var session = Begun(100);
-        session.Do(Reserve("r", 10));
-        Assert.Equal(ErrorCodes.BudgetExceeded, session.Do(new SessionCommands.Commit(Id, "r", Micro(11), Work())).Refusal?.Code);
+        session.Execute(Reserve("r", 10));
+        Assert.Equal(ErrorCodes.BudgetExceeded, session.Execute(new SessionCommands.Commit(Id, "r", Micro(11), Work())).Refusal?.Code);
         Assert.Equal(Micro(10), session.State!.Reserved);
-        Assert.Equal(ErrorCodes.InvalidAmount, session.Do(new SessionCommands.Commit(Id, "r", new Amount(1, Currency.Parse("EUR")), Work())).Refusal?.Code);
-        Assert.Equal(ErrorCodes.Conflict, session.Do(new SessionCommands.Commit(Id, "unknown", Micro(1), Work())).Refusal?.Code);
+        Assert.Equal(ErrorCodes.InvalidAmount, session.Execute(new SessionCommands.Commit(Id, "r", new Amount(1, Currency.Parse("EUR")), Work())).Refusal?.Code);
+        Assert.Equal(ErrorCodes.Conflict, session.Execute(new SessionCommands.Commit(Id, "unknown", Micro(1), Work())).Refusal?.Code);
     }
 
     [Fact]
@@ -136,8 +136,8 @@ public class SessionStateTests
         var session = Begun(100);
         foreach (var (reservation, channel) in new[] { ("a", "c"), ("b", "c"), ("free", null) })
         {
-            session.Do(new SessionCommands.Reserve(Id, reservation, Micro(10), "peer/tool", channel));
-            session.Do(new SessionCommands.Commit(Id, reservation, Micro(10), Work(ok: false, error: "TIMEOUT.")) { MayBeRefunded = true });
+            session.Execute(new SessionCommands.Reserve(Id, reservation, Micro(10), "peer/tool", channel));
+            session.Execute(new SessionCommands.Commit(Id, reservation, Micro(10), Work(ok: false, error: "TIMEOUT.")) { MayBeRefunded = true });
         }
 
         var state = (SessionState)SessionJournal.Format.FromBytes("session-snapshot:1", SessionJournal.Format.ToBytes(session.State!));
@@ -177,11 +177,11 @@ public class SessionStateTests
     public void Amount_in_another_currency_or_above_the_maximum_is_rejected()
     {
         var session = Begun(100);
-        Assert.Equal(ErrorCodes.InvalidAmount, session.Do(new SessionCommands.Reserve(Id, "r", new Amount(1, Currency.Parse("EUR")), "a", null)).Refusal?.Code);
-        Assert.Equal(ErrorCodes.BudgetExceeded, session.Do(Reserve("r", ulong.MaxValue)).Refusal?.Code);
+        Assert.Equal(ErrorCodes.InvalidAmount, session.Execute(new SessionCommands.Reserve(Id, "r", new Amount(1, Currency.Parse("EUR")), "a", null)).Refusal?.Code);
+        Assert.Equal(ErrorCodes.BudgetExceeded, session.Execute(Reserve("r", ulong.MaxValue)).Refusal?.Code);
         Assert.Equal(
             ErrorCodes.InvalidAmount,
-            new Session().Do(new SessionCommands.Begin(Id, null, new Amount(ulong.MaxValue, Currency.Usdc), null)).Refusal?.Code
+            new Session().Execute(new SessionCommands.Begin(Id, null, new Amount(ulong.MaxValue, Currency.Usdc), null)).Refusal?.Code
         );
     }
 
@@ -189,8 +189,8 @@ public class SessionStateTests
     public void Free_operation_is_reserved_and_traced()
     {
         var session = Begun(0);
-        Assert.Null(session.Do(Reserve("r", 0)).Refusal);
-        session.Do(new SessionCommands.Commit(Id, "r", Micro(0), Work()));
+        Assert.Null(session.Execute(Reserve("r", 0)).Refusal);
+        session.Execute(new SessionCommands.Commit(Id, "r", Micro(0), Work()));
         Assert.Single(session.State!.Trace);
     }
 
@@ -198,10 +198,10 @@ public class SessionStateTests
     public void Free_operation_is_allowed_in_a_session_of_any_currency()
     {
         var (session, free) = (new Session(), Micro(0));
-        session.Do(new SessionCommands.Begin(Id, null, new Amount(5, Currency.Parse("EURC")), null));
+        session.Execute(new SessionCommands.Begin(Id, null, new Amount(5, Currency.Parse("EURC")), null));
         Assert.True(session.Check("a", 0).Allowed);
-        Assert.Null(session.Do(new SessionCommands.Reserve(Id, "r", free, "a", null)).Refusal);
-        Assert.Null(session.Do(new SessionCommands.Commit(Id, "r", free, Work())).Refusal);
+        Assert.Null(session.Execute(new SessionCommands.Reserve(Id, "r", free, "a", null)).Refusal);
+        Assert.Null(session.Execute(new SessionCommands.Commit(Id, "r", free, Work())).Refusal);
         Assert.Equal(new Amount(5, Currency.Parse("EURC")), session.State!.Remaining);
     }
 
@@ -209,8 +209,8 @@ public class SessionStateTests
     public void Long_trace_text_is_truncated_at_a_character_boundary_with_a_notice()
     {
         var session = Begun(100);
-        session.Do(Reserve("r", 0));
-        session.Do(new SessionCommands.Commit(Id, "r", Micro(0), Work() with { Input = string.Concat(Enumerable.Repeat("🙂", 10_000)), Output = "short" }));
+        session.Execute(Reserve("r", 0));
+        session.Execute(new SessionCommands.Commit(Id, "r", Micro(0), Work() with { Input = string.Concat(Enumerable.Repeat("🙂", 10_000)), Output = "short" }));
         var step = session.State!.Trace[0];
         Assert.InRange(SessionLimits.GetByteCount(step.Input), 16_000, SessionLimits.MaxStepTextBytes);
         Assert.StartsWith("🙂🙂", step.Input, StringComparison.Ordinal);
@@ -222,45 +222,45 @@ public class SessionStateTests
     [Fact]
     public void Steps_trace_text_open_reservations_and_contexts_are_bounded()
     {
-        Assert.Equal(ErrorCodes.TooLarge, new Session().Do(new SessionCommands.Begin(Id, null, Micro(1), new string('x', 65_537))).Refusal?.Code);
+        Assert.Equal(ErrorCodes.TooLarge, new Session().Execute(new SessionCommands.Begin(Id, null, Micro(1), new string('x', 65_537))).Refusal?.Code);
         var session = Begun(100, new GuardPolicy { MaxOperationsPerSecond = int.MaxValue });
-        Assert.Equal(ErrorCodes.TooLarge, session.Do(new SessionCommands.End(Id, new string('x', 65_537))).Refusal?.Code);
-        Assert.Equal(ErrorCodes.InvalidParams, session.Do(Reserve(new string('x', 257), 0)).Refusal?.Code);
+        Assert.Equal(ErrorCodes.TooLarge, session.Execute(new SessionCommands.End(Id, new string('x', 65_537))).Refusal?.Code);
+        Assert.Equal(ErrorCodes.InvalidParams, session.Execute(Reserve(new string('x', 257), 0)).Refusal?.Code);
 
         var text = new string('x', SessionLimits.MaxStepTextBytes);
         for (var i = 0; i < SessionLimits.MaxSteps - SessionLimits.MaxOpenReservations; i++)
         {
-            session.Do(Reserve($"r{i}", 0));
-            Assert.Null(session.Do(new SessionCommands.Commit(Id, $"r{i}", Micro(0), Work() with { Output = text })).Refusal);
+            session.Execute(Reserve($"r{i}", 0));
+            Assert.Null(session.Execute(new SessionCommands.Commit(Id, $"r{i}", Micro(0), Work() with { Output = text })).Refusal);
         }
 
         Assert.InRange(session.State!.TraceTextBytes, SessionLimits.MaxTraceTextBytes - SessionLimits.MaxStepTextBytes, SessionLimits.MaxTraceTextBytes);
         Assert.Equal(SessionLimits.OmittedPlaceholder, session.State.Trace[^1].Output);
         for (var i = 0; i < SessionLimits.MaxOpenReservations; i++)
-            Assert.Null(session.Do(Reserve($"open{i}", 0)).Refusal);
-        Assert.Equal(ErrorCodes.TooLarge, session.Do(Reserve("one more", 0)).Refusal?.Code);
-        Assert.Null(session.Do(new SessionCommands.Release(Id, "open0", Work())).Refusal);
-        Assert.Equal(ErrorCodes.TooLarge, session.Do(Reserve("one more", 0)).Refusal?.Code);
+            Assert.Null(session.Execute(Reserve($"open{i}", 0)).Refusal);
+        Assert.Equal(ErrorCodes.TooLarge, session.Execute(Reserve("one more", 0)).Refusal?.Code);
+        Assert.Null(session.Execute(new SessionCommands.Release(Id, "open0", Work())).Refusal);
+        Assert.Equal(ErrorCodes.TooLarge, session.Execute(Reserve("one more", 0)).Refusal?.Code);
         var snapshot = SessionJournal.Format.ToBytes(session.State);
         Assert.InRange(snapshot.Length, SessionLimits.MaxTraceTextBytes, Hyperspace.Actors.Cluster.Transport.ClusterLimits.MaxMessageBytes);
 
         var busy = Begun(100);
         for (var i = 0; i < SessionLimits.MaxOpenReservations; i++)
-            busy.Do(Reserve($"r{i}", 0));
-        Assert.Equal(ErrorCodes.RateLimited, busy.Do(Reserve("one more", 0)).Refusal?.Code);
+            busy.Execute(Reserve($"r{i}", 0));
+        Assert.Equal(ErrorCodes.RateLimited, busy.Execute(Reserve("one more", 0)).Refusal?.Code);
     }
 
     [Fact]
     public void Check_predicts_the_outcome_of_a_reservation_without_changing_state()
     {
         var session = Begun(100, new GuardPolicy { Deny = ["rm*"] });
-        session.Do(Reserve("r", 60));
+        session.Execute(Reserve("r", 60));
         var before = session.State;
         Assert.Equal(new GuardVerdict(true, null, null, Micro(40)), session.Check("a", 40));
         Assert.Equal((false, ErrorCodes.BudgetExceeded), (session.Check("a", 41).Allowed, session.Check("a", 41).Code));
         Assert.Equal(ErrorCodes.OperationDenied, session.Check("rm -r", 0).Code);
         Assert.Same(before, session.State);
-        session.Do(new SessionCommands.End(Id, null));
+        session.Execute(new SessionCommands.End(Id, null));
         Assert.Equal(ErrorCodes.SessionEnded, session.Check("a", 0).Code);
     }
 

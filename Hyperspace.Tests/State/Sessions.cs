@@ -22,7 +22,7 @@ internal static class Sessions
     public static Session Begun(ulong max, GuardPolicy? policy = null)
     {
         var session = new Session(policy);
-        session.Do(new SessionCommands.Begin(Id, "agent", Micro(max), "{}"));
+        session.Execute(new SessionCommands.Begin(Id, "agent", Micro(max), "{}"));
         return session;
     }
 
@@ -36,14 +36,14 @@ internal static class Sessions
 
         public List<ISessionEvent> Events { get; } = [];
 
-        public SessionDecision Do(ISessionMessage command, TimeSpan? after = null)
+        public SessionDecision Execute(ISessionMessage command, TimeSpan? after = null)
         {
             _now += after ?? TimeSpan.Zero;
             var decision = SessionState.Decide(State, command, _policy, _now);
-            if (decision.Event is { } happened)
+            if (decision.Event is { } evt)
             {
-                Events.Add(happened);
-                State = SessionState.Apply(State, happened);
+                Events.Add(evt);
+                State = SessionState.Apply(State, evt);
             }
 
             return decision;

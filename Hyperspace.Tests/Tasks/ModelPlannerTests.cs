@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Tasks;
 /// <summary>Tests planning with the user's model and the available workers. A plan runs only on explicit request.</summary>
 public sealed class ModelPlannerTests : IAsyncLifetime
 {
-    private const string Good =
+    private const string ValidPlan =
         """{"steps":[{"id":"up","taskType":"shout","input":{"$from":"input"}},{"id":"again","taskType":"shout","input":{"$from":"up"}}]}""";
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-planner-");
     private StubModel _model = null!;
@@ -43,7 +43,7 @@ public sealed class ModelPlannerTests : IAsyncLifetime
         await using var agent = await TaskAgent.ServeAsync(_peer.Api, await File.ReadAllTextAsync(_peer.TokenFile), "shout", (_, task) =>
             Task.FromResult<JsonNode?>(task["task"]!.GetValue<string>() + "!")
         );
-        _model.Says = n => n == 0 ? """{"steps":[{"id":"up","task_type":"shout"}]}""" : Good;
+        _model.ResponseText = n => n == 0 ? """{"steps":[{"id":"up","task_type":"shout"}]}""" : ValidPlan;
 
         var plan = await _api.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
         Assert.Empty(agent.Tasks);
@@ -58,7 +58,7 @@ public sealed class ModelPlannerTests : IAsyncLifetime
     [Fact]
     public async Task Model_that_returns_no_valid_plan_fails_with_a_remedy()
     {
-        _model.Says = _ => "I would rather not.";
+        _model.ResponseText = _ => "I would rather not.";
         var refused = await Assert.ThrowsAsync<CommandException>(() => _api.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" }));
         Assert.Contains("Provide a plan", refused.Message, StringComparison.Ordinal);
     }

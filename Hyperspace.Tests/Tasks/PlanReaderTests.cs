@@ -25,12 +25,12 @@ public class PlanReaderTests
     [InlineData("""{"steps":[{"id":"a","tool":"x","input":{"$from":1}}]}""", "expected a path to a step's output")]
     [InlineData("""{"steps":[{"id":"input","tool":"x"}]}""", "and must not be \"input\"")]
     [InlineData("""{"steps":[{"id":"a","id":"b","tool":"x"}]}""", "uplicate")]
-    public void Invalid_plan_is_rejected_with_the_reason(string json, string because)
+    public void Invalid_plan_is_rejected_with_the_reason(string json, string expectedError)
     {
         var (plan, refusal) = PlanReader.Read(json, Currency.Usdc);
         Assert.Null(plan);
         Assert.Equal(ErrorCodes.InvalidParams, refusal!.Code);
-        Assert.Contains(because, refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(expectedError, refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -37,7 +37,7 @@ internal sealed class TaskAgent : IAsyncDisposable
     /// The handler that maps the parameters of recursive.task to an output. An exception fails the task with its message. A null output sends no response.
     /// </param>
     /// <param name="price">The price per task.</param>
-    /// <param name="atOnce">The maximum number of concurrent tasks.</param>
+    /// <param name="maxConcurrency">The maximum number of concurrent tasks.</param>
     /// <param name="name">The name that the test uses for the peer.</param>
     public static async Task<TaskAgent> ServeAsync(
         Uri api,
@@ -45,7 +45,7 @@ internal sealed class TaskAgent : IAsyncDisposable
         string taskType,
         Func<TaskAgent, JsonNode, Task<JsonNode?>> work,
         double price = 0,
-        int atOnce = 1,
+        int maxConcurrency = 1,
         string name = ""
     )
     {
@@ -54,7 +54,7 @@ internal sealed class TaskAgent : IAsyncDisposable
             ["taskType"] = taskType,
             ["description"] = $"Does {taskType}.",
             ["price"] = price,
-            ["atOnce"] = atOnce,
+            ["atOnce"] = maxConcurrency,
         };
         return await ConnectAsync(api, token, terms, work, name);
     }
@@ -63,7 +63,7 @@ internal sealed class TaskAgent : IAsyncDisposable
     public string Name { get; private init; } = "";
 
     /// <summary>Connects to a restarted peer and serves the same task type again.</summary>
-    public async Task<TaskAgent> ReturnAsync(Uri api, string token)
+    public async Task<TaskAgent> ReconnectAsync(Uri api, string token)
     {
         await DisposeAsync();
         return await ConnectAsync(api, token, _terms, _work, Name);
@@ -82,8 +82,8 @@ internal sealed class TaskAgent : IAsyncDisposable
     /// <summary>Calls an API method over the agent's connection.</summary>
     public async Task<JsonNode?> CallAsync(string method, JsonObject parameters)
     {
-        var (id, answer) = (Interlocked.Increment(ref _lastId), new TaskCompletionSource<JsonNode>(TaskCreationOptions.RunContinuationsAsynchronously));
-        _calls[id] = answer;
+        var (id, response) = (Interlocked.Increment(ref _lastId), new TaskCompletionSource<JsonNode>(TaskCreationOptions.RunContinuationsAsynchronously));
+        _calls[id] = response;
         var call = new JsonObject
         {
             ["jsonrpc"] = "2.0",
@@ -101,7 +101,7 @@ internal sealed class TaskAgent : IAsyncDisposable
             _writing.Release();
         }
 
-        var reply = await answer.Task.WaitAsync(Timeout);
+        var reply = await response.Task.WaitAsync(Timeout);
         return reply["error"] is { } error ? throw new InvalidOperationException(error["message"]!.GetValue<string>()) : reply["result"];
     }
 
@@ -147,7 +147,7 @@ internal sealed class TaskAgent : IAsyncDisposable
             else if (node["method"]!.GetValue<string>() == "recursive.task")
             {
                 Tasks.Enqueue(node["params"]!);
-                _ = DoAsync(node["params"]!);
+                _ = ExecuteAsync(node["params"]!);
             }
             else if (node["method"]!.GetValue<string>() == "recursive.progress")
             {
@@ -160,7 +160,7 @@ internal sealed class TaskAgent : IAsyncDisposable
         }
     }
 
-    private async Task DoAsync(JsonNode task)
+    private async Task ExecuteAsync(JsonNode task)
     {
         var id = task["taskId"]!.GetValue<string>();
         try

@@ -83,11 +83,11 @@ public class TaskBudgetTests
                 case 0 when _tasks.Count < MaxTasks:
                     var payer = _tasks.Where(t => t.IsOpen).Select(t => t.Session).Append(root).ElementAt(_random.Next(_tasks.Count(t => t.IsOpen) + 1));
                     var request = new TaskRequest("1", null, null, payer, null, TimeSpan.FromHours(1));
-                    Fund(new Node(new TaskEvents.Begun(new TaskId($"t{_tasks.Count}"), request, Some(payer), Start)));
+                    Fund(new Node(new TaskEvents.Begun(new TaskId($"t{_tasks.Count}"), request, RandomAmount(payer), Start)));
                     break;
                 case 1 or 2 when _tasks.Exists(t => t.IsOpen):
                     var worker = _tasks.Where(t => t.IsOpen).ElementAt(_random.Next(_tasks.Count(t => t.IsOpen)));
-                    var call = (worker.Session, $"c{i}", Some(worker.Session));
+                    var call = (worker.Session, $"c{i}", RandomAmount(worker.Session));
                     if (Send(new SessionCommands.Reserve(call.Session, call.Item2, call.Item3, "tool", null)))
                     {
                         _calls.Add(call);
@@ -104,7 +104,7 @@ public class TaskBudgetTests
         }
 
         /// <summary>Returns a random amount, which sometimes exceeds the session's budget.</summary>
-        private Amount Some(SessionId session) => Amount.MicroUsdc((ulong)_random.NextInt64((long)_sessions[session].Begun.Max.MicroUnits + 2));
+        private Amount RandomAmount(SessionId session) => Amount.MicroUsdc((ulong)_random.NextInt64((long)_sessions[session].Begun.Max.MicroUnits + 2));
 
         private void Fund(Node task)
         {
@@ -140,24 +140,24 @@ public class TaskBudgetTests
         /// <summary>Sends a command, and sometimes sends it again to simulate a retry after a crash. The retry must change nothing.</summary>
         private bool Send(ISessionMessage command)
         {
-            var isTaken = Once(command);
-            if (isTaken && _random.Next(4) == 0 && command is not SessionCommands.Reserve { ChannelKey: null })
+            var isAccepted = SendOnce(command);
+            if (isAccepted && _random.Next(4) == 0 && command is not SessionCommands.Reserve { ChannelKey: null })
             {
                 var before = _sessions[command.SessionId];
-                Assert.True(Once(command));
+                Assert.True(SendOnce(command));
                 Assert.Equal((before.Spent, before.Reserved), (_sessions[command.SessionId].Spent, _sessions[command.SessionId].Reserved));
             }
 
-            return isTaken;
+            return isAccepted;
         }
 
-        private bool Once(ISessionMessage command)
+        private bool SendOnce(ISessionMessage command)
         {
             var state = _sessions.GetValueOrDefault(command.SessionId);
             var decision = SessionState.Decide(state, command, Policy, Start);
-            if (decision.Event is { } happened)
+            if (decision.Event is { } evt)
             {
-                _sessions = _sessions.SetItem(command.SessionId, SessionState.Apply(state, happened));
+                _sessions = _sessions.SetItem(command.SessionId, SessionState.Apply(state, evt));
             }
 
             return decision.Refusal is null;

@@ -10,7 +10,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     private readonly List<TaskAgent> _agents = [];
     private MemoryNetwork _network = null!;
 
-    private MemoryNetwork.Member Asker => _network.Members[0];
+    private MemoryNetwork.Member Caller => _network.Members[0];
 
     public async Task InitializeAsync() => _network = await MemoryNetwork.StartAsync(3);
 
@@ -45,7 +45,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     [Fact]
     public async Task Concurrent_steps_never_exceed_the_task_budget()
     {
-        await ServeAsync(1, "cost", (_, _) => Say("done"), price: 0.04, atOnce: 8);
+        await ServeAsync(1, "cost", (_, _) => TextResult("done"), price: 0.04, maxConcurrency: 8);
         var session = await BeginAsync(0.1);
         var steps = Enumerable.Range(0, 6).Select(i => new { id = $"s{i}", taskType = "cost" });
         var task = await RunAsync(
@@ -62,7 +62,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
         Assert.Contains("BUDGET_EXCEEDED", Text(task, "error"), StringComparison.Ordinal);
         Assert.Equal(2, task["output"]!.AsObject().Count);
         Assert.Equal(0.08m, task["spent"]!.GetValue<decimal>());
-        var budget = (await Asker.CallAsync("state.get", new { sessionId = session }))!["budget"]!;
+        var budget = (await Caller.CallAsync("state.get", new { sessionId = session }))!["budget"]!;
         Assert.Equal((0.08m, 0m), (budget["spent"]!.GetValue<decimal>(), budget["reserved"]!.GetValue<decimal>()));
     }
 
@@ -104,7 +104,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
             }
         );
         await Eventually.TrueAsync(() => !agent.Tasks.IsEmpty);
-        var cancelled = await Asker.CallAsync("recursive.cancel", new { taskId = Text(begun, "taskId") });
+        var cancelled = await Caller.CallAsync("recursive.cancel", new { taskId = Text(begun, "taskId") });
         Assert.Equal("canceled", Text(cancelled!, "status"));
         await Eventually.TrueAsync(() => !agent.Cancelled.IsEmpty);
         Assert.Equal(agent.Tasks.Single()["taskId"]!.GetValue<string>(), agent.Cancelled.Single());
@@ -119,7 +119,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
         _agents.Remove(first);
         await first.DisposeAsync();
 
-        await ServeAsync(1, "slow", (_, task) => Say($"{Text(task, "task")} after all"));
+        await ServeAsync(1, "slow", (_, task) => TextResult($"{Text(task, "task")} after all"));
         Assert.Equal("x after all", Text(await running, "output"));
     }
 
@@ -127,7 +127,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     public async Task Task_resumes_after_its_peer_restarts()
     {
         var done = 0;
-        await ServeAsync(1, "first", (_, _) => Say($"run {Interlocked.Increment(ref done)}"), price: 0.01);
+        await ServeAsync(1, "first", (_, _) => TextResult($"run {Interlocked.Increment(ref done)}"), price: 0.01);
         var gate = new TaskCompletionSource<JsonNode?>(TaskCreationOptions.RunContinuationsAsynchronously);
         var second = await ServeAsync(1, "second", (_, _) => gate.Task, price: 0.01);
         var session = await BeginAsync(1);
@@ -151,12 +151,12 @@ public sealed class TaskFailureTests : IAsyncLifetime
             }
         );
         await Eventually.TrueAsync(() => !second.Tasks.IsEmpty);
-        var asker = Asker;
-        await _network.LeaveAsync(asker);
-        var again = await _network.JoinAsync(asker.Name);
+        var caller = Caller;
+        await _network.LeaveAsync(caller);
+        var again = await _network.JoinAsync(caller.Name);
         gate.SetResult("finished");
 
-        var task = await Eventually.SeenAsync(
+        var task = await Eventually.PollAsync(
             async () => (await again.CallAsync("recursive.get", new { taskId = Text(begun, "taskId") }))!,
             task => Text(task, "status") == "completed",
             60
@@ -168,7 +168,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     [Fact]
     public async Task Task_result_is_stored_for_later_retrieval()
     {
-        await ServeAsync(1, "quick", (_, _) => Say("kept"));
+        await ServeAsync(1, "quick", (_, _) => TextResult("kept"));
         var begun = await RunAsync(
             new
             {
@@ -177,10 +177,10 @@ public sealed class TaskFailureTests : IAsyncLifetime
                 wait = false,
             }
         );
-        var task = await Asker.CallAsync("recursive.get", new { taskId = Text(begun, "taskId"), wait = true });
+        var task = await Caller.CallAsync("recursive.get", new { taskId = Text(begun, "taskId"), wait = true });
         Assert.Equal("kept", Text(task!, "output"));
-        Assert.Equal("kept", Text((await Asker.CallAsync("recursive.get", new { taskId = Text(begun, "taskId") }))!, "output"));
-        var listed = (await Asker.CallAsync("recursive.list", new { limit = 1 }))!.AsArray().Single()!;
+        Assert.Equal("kept", Text((await Caller.CallAsync("recursive.get", new { taskId = Text(begun, "taskId") }))!, "output"));
+        var listed = (await Caller.CallAsync("recursive.list", new { limit = 1 }))!.AsArray().Single()!;
         Assert.Equal(Text(begun, "taskId"), Text(listed, "taskId"));
     }
 
@@ -208,8 +208,8 @@ public sealed class TaskFailureTests : IAsyncLifetime
     [Fact]
     public async Task Worker_without_a_price_cannot_make_a_priced_task_type_free()
     {
-        await ServeAsync(1, "priced", (_, _) => Say("done"), price: 0.01);
-        var other = await ServeAsync(1, "unpriced", (_, _) => Say("done"));
+        await ServeAsync(1, "priced", (_, _) => TextResult("done"), price: 0.01);
+        var other = await ServeAsync(1, "unpriced", (_, _) => TextResult("done"));
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => other.CallAsync("recursive.serve", new JsonObject { ["taskType"] = "priced" }));
         Assert.Contains("Pass a price", refused.Message, StringComparison.Ordinal);
     }
@@ -217,7 +217,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     [Fact]
     public async Task Task_requested_twice_with_the_same_idempotency_key_runs_once()
     {
-        var agent = await ServeAsync(1, "once", (_, _) => Say("done"), price: 0.01);
+        var agent = await ServeAsync(1, "once", (_, _) => TextResult("done"), price: 0.01);
         var session = await BeginAsync(1);
         var request = new
         {
@@ -242,7 +242,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     [Fact]
     public async Task Waiting_caller_receives_progress_notifications()
     {
-        var watcher = await ServeAsync(0, "watching", (_, _) => Say(""));
+        var watcher = await ServeAsync(0, "watching", (_, _) => TextResult(""));
         await ServeAsync(1, "long", async (agent, task) =>
         {
             await agent.CallAsync("recursive.progress", new JsonObject { ["taskId"] = task["taskId"]!.DeepClone(), ["progress"] = "half way" });
@@ -258,7 +258,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     [Fact]
     public async Task Local_agent_spends_from_the_budget_of_its_task()
     {
-        await ServeAsync(1, "leaf", (_, _) => Say("leaf"), price: 0.04, atOnce: 4);
+        await ServeAsync(1, "leaf", (_, _) => TextResult("leaf"), price: 0.04, maxConcurrency: 4);
         await ServeAsync(
             0,
             "hire",
@@ -274,7 +274,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
                 return (await agent.CallAsync("recursive.run", part))!["status"]!.DeepClone();
             },
             price: 5,
-            atOnce: 3
+            maxConcurrency: 3
         );
         var session = await BeginAsync(6);
         var steps = Enumerable.Range(0, 3).Select(i => new { id = $"s{i}", taskType = "hire" });
@@ -287,8 +287,8 @@ public sealed class TaskFailureTests : IAsyncLifetime
                 plan = new { steps },
             }
         );
-        var budget = await Eventually.SeenAsync(
-            async () => (await Asker.CallAsync("state.get", new { sessionId = session }))!["budget"]!,
+        var budget = await Eventually.PollAsync(
+            async () => (await Caller.CallAsync("state.get", new { sessionId = session }))!["budget"]!,
             budget => budget["reserved"]!.GetValue<decimal>() == 0
         );
         Assert.Equal(0.12m, budget["spent"]!.GetValue<decimal>());
@@ -307,8 +307,8 @@ public sealed class TaskFailureTests : IAsyncLifetime
                 timeoutMs = 1,
             }
         );
-        await Eventually.SeenAsync(
-            async () => (await Asker.CallAsync("state.get", new { sessionId = session }))!["budget"]!,
+        await Eventually.PollAsync(
+            async () => (await Caller.CallAsync("state.get", new { sessionId = session }))!["budget"]!,
             budget => budget["reserved"]!.GetValue<decimal>() == 0
         );
     }
@@ -317,23 +317,23 @@ public sealed class TaskFailureTests : IAsyncLifetime
     public async Task Long_non_ascii_output_is_accepted()
     {
         var text = string.Concat(Enumerable.Repeat("дирижабль ", 15_000));
-        await ServeAsync(1, "long-text", (_, _) => Say(text));
+        await ServeAsync(1, "long-text", (_, _) => TextResult(text));
         Assert.Equal(text, Text(await RunAsync(new { task = "x", taskType = "long-text" }), "output"));
     }
 
-    private static Task<JsonNode?> Say(string text) => Task.FromResult<JsonNode?>(text);
+    private static Task<JsonNode?> TextResult(string text) => Task.FromResult<JsonNode?>(text);
 
     private static string Text(JsonNode node, string name) => node[name]?.GetValue<string>() ?? "";
 
-    private async Task<TaskAgent> ServeAsync(int peer, string taskType, Func<TaskAgent, JsonNode, Task<JsonNode?>> work, double price = 0, int atOnce = 1)
+    private async Task<TaskAgent> ServeAsync(int peer, string taskType, Func<TaskAgent, JsonNode, Task<JsonNode?>> work, double price = 0, int maxConcurrency = 1)
     {
         var member = _network.Members[peer];
-        var agent = await TaskAgent.ServeAsync(member.Peer.Api, await File.ReadAllTextAsync(member.Peer.TokenFile), taskType, work, price, atOnce);
+        var agent = await TaskAgent.ServeAsync(member.Peer.Api, await File.ReadAllTextAsync(member.Peer.TokenFile), taskType, work, price, maxConcurrency);
         _agents.Add(agent);
         return agent;
     }
 
-    private async Task<string> BeginAsync(double max) => Text((await Asker.CallAsync("state.begin", new { budget = new { max } }))!, "id");
+    private async Task<string> BeginAsync(double max) => Text((await Caller.CallAsync("state.begin", new { budget = new { max } }))!, "id");
 
-    private async Task<JsonNode> RunAsync(object request) => (await Asker.CallAsync("recursive.run", request))!;
+    private async Task<JsonNode> RunAsync(object request) => (await Caller.CallAsync("recursive.run", request))!;
 }

@@ -32,8 +32,8 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
                 listener.EnableMeasurementEvents(instrument);
             }
         };
-        _listener.SetMeasurementEventCallback<long>((instrument, _, tags, _) => Measured(instrument, tags));
-        _listener.SetMeasurementEventCallback<double>((instrument, _, tags, _) => Measured(instrument, tags));
+        _listener.SetMeasurementEventCallback<long>((instrument, _, tags, _) => RecordAttributes(instrument, tags));
+        _listener.SetMeasurementEventCallback<double>((instrument, _, tags, _) => RecordAttributes(instrument, tags));
         _listener.Start();
 
         // Metrics collection starts with the first scrape.
@@ -134,7 +134,7 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
         return await response.Content.ReadAsStringAsync();
     }
 
-    private void Measured(Instrument instrument, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    private void RecordAttributes(Instrument instrument, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         var names = _attributes.GetOrAdd(instrument.Name, _ => new ConcurrentDictionary<string, byte>(StringComparer.Ordinal));
         foreach (var tag in tags)

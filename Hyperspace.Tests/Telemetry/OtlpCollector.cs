@@ -42,13 +42,13 @@ internal sealed class OtlpCollector : IAsyncDisposable
     public static async Task<OtlpCollector> StartAsync()
     {
         var collector = new OtlpCollector();
-        collector._app = await LoopbackSite.StartAsync(app => app.MapPost("/v1/{signal}", collector.TakeAsync));
+        collector._app = await LoopbackSite.StartAsync(app => app.MapPost("/v1/{signal}", collector.HandleExportAsync));
         return collector;
     }
 
     public async ValueTask DisposeAsync() => await _app.DisposeAsync();
 
-    private async Task<IResult> TakeAsync(HttpRequest request, string signal)
+    private async Task<IResult> HandleExportAsync(HttpRequest request, string signal)
     {
         if (request.ContentType != "application/x-protobuf")
         {
@@ -65,7 +65,7 @@ internal sealed class OtlpCollector : IAsyncDisposable
             {
                 foreach (var entry in scope.Messages(2))
                 {
-                    Take(signal, resource, entry);
+                    Collect(signal, resource, entry);
                 }
             }
         }
@@ -74,7 +74,7 @@ internal sealed class OtlpCollector : IAsyncDisposable
         return Results.Bytes([], "application/x-protobuf");
     }
 
-    private void Take(string signal, IReadOnlyDictionary<string, string> resource, WireMessage entry)
+    private void Collect(string signal, IReadOnlyDictionary<string, string> resource, WireMessage entry)
     {
         switch (signal)
         {

@@ -92,8 +92,8 @@ public sealed class TelemetryExportTests : IAsyncLifetime
         };
         await using var peer = await StartAsync(environment);
         await BeginAsync(peer, []);
-        var told = $"Telemetry export to {_collector.Url.Authority} failed";
-        var log = await Eventually.SeenAsync(() => File.ReadAllTextAsync(peer.LogFile), text => text.Contains(told, StringComparison.Ordinal));
+        var expectedMessage = $"Telemetry export to {_collector.Url.Authority} failed";
+        var log = await Eventually.PollAsync(() => File.ReadAllTextAsync(peer.LogFile), text => text.Contains(expectedMessage, StringComparison.Ordinal));
         Assert.Contains(words, log, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", log, StringComparison.Ordinal);
     }

@@ -19,14 +19,14 @@ public class TelemetrySettingsTests
     [InlineData("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=http://x", true, false, false)]
     [InlineData("OTEL_METRICS_EXPORTER=otlp", false, true, false)]
     public void Standard_environment_variables_select_the_exported_signals(string environment, bool traces, bool metrics, bool logs) =>
-        Assert.Equal((traces, metrics, logs), Leaving(Read(environment)));
+        Assert.Equal((traces, metrics, logs), ExportedSignals(Read(environment)));
 
     [Fact]
     public void Unsupported_exporter_is_ignored_with_a_warning()
     {
         var ignored = new List<string>();
-        Assert.Equal((false, true, false), Leaving(Read("OTEL_TRACES_EXPORTER=zipkin OTEL_METRICS_EXPORTER=console,otlp", ignored.Add)));
-        Assert.Equal(["OTEL_TRACES_EXPORTER=zipkin", "OTEL_METRICS_EXPORTER=console"], ignored.Select(sentence => sentence.Split(' ')[0]));
+        Assert.Equal((false, true, false), ExportedSignals(Read("OTEL_TRACES_EXPORTER=zipkin OTEL_METRICS_EXPORTER=console,otlp", ignored.Add)));
+        Assert.Equal(["OTEL_TRACES_EXPORTER=zipkin", "OTEL_METRICS_EXPORTER=console"], ignored.Select(message => message.Split(' ')[0]));
     }
 
     [Theory]
@@ -41,12 +41,12 @@ public class TelemetrySettingsTests
     [InlineData("*ENDPOINT=http://x *HEADERS=a=b,secret", "Ignoring invalid entry 2 of OTEL_EXPORTER_OTLP_HEADERS", true)]
     [InlineData("*ENDPOINT=http://x *TIMEOUT=10s", "expected a number of milliseconds", true)]
     [InlineData("*ENDPOINT=http://x *PROTOCOL=http/json", "Using http/protobuf", true)]
-    public void Invalid_setting_is_reported_without_revealing_secrets(string environment, string words, bool leaves)
+    public void Invalid_setting_is_reported_without_revealing_secrets(string environment, string expectedWarning, bool isExported)
     {
-        var told = new HashSet<string>();
-        Assert.Equal(leaves, Read(environment, sentence => told.Add(sentence)).IsEnabled);
-        Assert.Contains(words, Assert.Single(told), StringComparison.Ordinal);
-        Assert.DoesNotContain("secret", told.Single(), StringComparison.Ordinal);
+        var warnings = new HashSet<string>();
+        Assert.Equal(isExported, Read(environment, message => warnings.Add(message)).IsEnabled);
+        Assert.Contains(expectedWarning, Assert.Single(warnings), StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", warnings.Single(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -68,11 +68,11 @@ public class TelemetrySettingsTests
     {
         var time = new FakeTimeProvider();
         var rate = new TraceRateLimiter(time);
-        foreach (var (intervals, room) in ((double, int)[])[(0, TraceRateLimiter.Burst), (0.5, 0), (0.5, TraceRateLimiter.PerInterval), (10_000, TraceRateLimiter.Burst)])
+        foreach (var (intervals, capacity) in ((double, int)[])[(0, TraceRateLimiter.Burst), (0.5, 0), (0.5, TraceRateLimiter.PerInterval), (10_000, TraceRateLimiter.Burst)])
         {
             time.Advance(intervals * TraceRateLimiter.Interval);
-            Assert.Equal(room > 0, rate.HasTokens);
-            Assert.Equal(room, Enumerable.Range(0, 2 * TraceRateLimiter.Burst).Count(_ => rate.TryTake()));
+            Assert.Equal(capacity > 0, rate.HasTokens);
+            Assert.Equal(capacity, Enumerable.Range(0, 2 * TraceRateLimiter.Burst).Count(_ => rate.TryTake()));
         }
     }
 
@@ -96,7 +96,7 @@ public class TelemetrySettingsTests
         Assert.Equal(ActivityTraceFlags.Recorded, budget.GetParentContext(flooder, Sampled).TraceFlags);
     }
 
-    private static (bool, bool, bool) Leaving(TelemetrySettings read) => (read.Traces is not null, read.Metrics is not null, read.Logs is not null);
+    private static (bool, bool, bool) ExportedSignals(TelemetrySettings read) => (read.Traces is not null, read.Metrics is not null, read.Logs is not null);
 
     /// <summary>Reads the settings from space-separated variables, in which <c>*</c> stands for the prefix <c>OTEL_EXPORTER_OTLP_</c>.</summary>
     private static TelemetrySettings Read(string environment, Action<string>? ignored = null)

@@ -184,5 +184,5 @@ public class AnnouncedAgentTests
     }
 
     private static ToolRegistryState Announce(ToolRegistryState state, string card) =>
-        state.Decide(Read(card)).Events.Aggregate(state, (next, happened) => next.Apply(happened));
+        state.Decide(Read(card)).Events.Aggregate(state, (next, evt) => next.Apply(evt));
 }

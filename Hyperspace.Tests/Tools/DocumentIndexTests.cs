@@ -27,10 +27,10 @@ public sealed class DocumentIndexTests : IDisposable
             works.Add(new WorkItem(what, said, new FakeTimeProvider(), _ => { }, _ => { }));
             return works[^1];
         });
-        using var impatient = new CancellationTokenSource();
-        var search = Task.Run(() => index.SearchAsync(["quokkas"], all: true, 1, impatient.Token));
+        using var cancellation = new CancellationTokenSource();
+        var search = Task.Run(() => index.SearchAsync(["quokkas"], all: true, 1, cancellation.Token));
         await Eventually.TrueAsync(() => works.Count > 0 && works[0].Progress.Done > 0);
-        await impatient.CancelAsync();
+        await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => search);
 
         Assert.Single(await index.SearchAsync(["quokkas"], all: true, 1, default));
@@ -45,12 +45,12 @@ public sealed class DocumentIndexTests : IDisposable
     public async Task Index_is_built_when_the_tool_is_registered_not_on_the_first_call()
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.FullName, "one.md"), "Quokkas live on islands.");
-        var made = 0;
+        var builtCount = 0;
         using var folders = new DocumentFolders(
-            begin: (what, said) => new WorkItem(what, said, new FakeTimeProvider(), _ => { }, _ => Interlocked.Increment(ref made))
+            begin: (what, said) => new WorkItem(what, said, new FakeTimeProvider(), _ => { }, _ => Interlocked.Increment(ref builtCount))
         );
         new DocsSearch(folders).Offered(JsonSerializer.SerializeToElement(new { folder = _folder.FullName }));
-        await Eventually.TrueAsync(() => Volatile.Read(ref made) == 1);
+        await Eventually.TrueAsync(() => Volatile.Read(ref builtCount) == 1);
     }
 
     [Fact]

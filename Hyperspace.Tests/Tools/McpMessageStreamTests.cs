@@ -11,17 +11,17 @@ namespace Hyperspace.Tests.Tools;
 /// <summary>Tests how an MCP server's output is filtered before the client library reads it.</summary>
 public class McpMessageStreamTests
 {
-    private const string Answer = """{"jsonrpc":"2.0","id":7,"result":{}}""";
+    private const string Response = """{"jsonrpc":"2.0","id":7,"result":{}}""";
     private static readonly string TooLong =
         $$"""{"result":{"id":1,"text":"{{new string('x', McpMessageStream.MaxMessage)}}\"id\":2"},"jsonrpc":"2.0","id":"seven"}""";
 
     [Theory]
-    [InlineData(McpFraming.Lines, Answer + "\n" + Answer + "\n")]
-    [InlineData(McpFraming.Lines, Answer)]
-    [InlineData(McpFraming.Lines, "{\"id\":7,\"method\":\"x\",\n{\"method\":5}\nhello\n" + Answer)]
+    [InlineData(McpFraming.Lines, Response + "\n" + Response + "\n")]
+    [InlineData(McpFraming.Lines, Response)]
+    [InlineData(McpFraming.Lines, "{\"id\":7,\"method\":\"x\",\n{\"method\":5}\nhello\n" + Response)]
     [InlineData(McpFraming.Events, "event: endpoint\ndata: /message?sessionId=5\n\n")]
-    [InlineData(McpFraming.Whole, Answer)]
-    [InlineData(McpFraming.Events, "event: message\r\nid: 1\r\ndata: " + Answer + "\r\n\r\n: ping\n\ndata: " + Answer + "\n\n")]
+    [InlineData(McpFraming.Whole, Response)]
+    [InlineData(McpFraming.Events, "event: message\r\nid: 1\r\ndata: " + Response + "\r\n\r\n: ping\n\ndata: " + Response + "\n\n")]
     [InlineData(McpFraming.Events, "data: {\"jsonrpc\":\"2.0\",\ndata: \"id\":7,\ndata: \"result\":{}}\n\n")]
     [InlineData(McpFraming.None, "<html>{")]
     public void Readable_input_passes_through_unchanged_for_any_buffer_size(Enum framing, string sent)
@@ -46,13 +46,13 @@ public class McpMessageStreamTests
         };
         var passed = Pass(
             (McpFraming)framing,
-            Encoding.UTF8.GetBytes($"{before}{TooLong}{after}{(framing is McpFraming.Whole ? "" : before + Answer + after)}"),
+            Encoding.UTF8.GetBytes($"{before}{TooLong}{after}{(framing is McpFraming.Whole ? "" : before + Response + after)}"),
             60_000
         );
         var error = JsonNode.Parse(passed.Split('\n')[0].Replace("data: ", "", StringComparison.Ordinal))!;
         Assert.Equal("seven", error["id"]!.GetValue<string>());
         Assert.Equal(McpMessageStream.Unusable, error["error"]!["code"]!.GetValue<int>());
-        Assert.True(framing is McpFraming.Whole || passed.Contains(Answer, StringComparison.Ordinal));
+        Assert.True(framing is McpFraming.Whole || passed.Contains(Response, StringComparison.Ordinal));
     }
 
     [Property]
@@ -65,13 +65,13 @@ public class McpMessageStreamTests
                 new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }
             )
         );
-        var answer = new AnswerId();
+        var responseId = new AnswerId();
         foreach (var part in json.Chunk(size + 1))
         {
-            answer.Read(part);
+            responseId.Read(part);
         }
 
-        Assert.Equal($"{id}", answer.Value);
+        Assert.Equal($"{id}", responseId.Value);
     }
 
     [Property]

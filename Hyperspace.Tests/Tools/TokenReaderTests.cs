@@ -54,11 +54,11 @@ public class TokenReaderTests
 
     [Property(MaxTest = 200)]
     public Property Tokens_are_the_same_for_any_chunk_size() =>
-        Prop.ForAll(Gen.Choose(0, 40).Select(n => (int)n).ListOf(6).ToArbitrary(), Gen.Choose(1, 9).ToArbitrary(), (lengths, piece) =>
+        Prop.ForAll(Gen.Choose(0, 40).Select(n => (int)n).ListOf(6).ToArbitrary(), Gen.Choose(1, 9).ToArbitrary(), (lengths, chunkSize) =>
         {
             var texts = lengths.Select((length, i) => new string((char)('a' + i), length)).ToList();
             var body = string.Concat(texts.Select(t => $"data: {t}\n\n"));
-            Assert.Equal(texts, TextsAsync(new Pieces(Encoding.UTF8.GetBytes(body), piece), events: true).GetAwaiter().GetResult());
+            Assert.Equal(texts, TextsAsync(new ChunkedStream(Encoding.UTF8.GetBytes(body), chunkSize), events: true).GetAwaiter().GetResult());
         });
 
     private static Task<List<string>> TextsAsync(string body, bool events) => TextsAsync(new MemoryStream(Encoding.UTF8.GetBytes(body)), events);
@@ -76,9 +76,9 @@ public class TokenReaderTests
         return texts;
     }
 
-    private sealed class Pieces(byte[] body, int piece) : MemoryStream(body)
+    private sealed class ChunkedStream(byte[] body, int chunkSize) : MemoryStream(body)
     {
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            base.ReadAsync(buffer[..Math.Min(piece, buffer.Length)], cancellationToken);
+            base.ReadAsync(buffer[..Math.Min(chunkSize, buffer.Length)], cancellationToken);
     }
 }

@@ -10,24 +10,24 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Transport;
 
-public class ConnectionGuardianTests : PatientTestKit
+public class ConnectionGuardianTests : LongTimeoutTestKit
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Peers_are_dialed_listed_and_disconnected_and_subscribers_are_notified()
     {
-        await using var here = await TestSwitch.StartAsync();
-        await using var there = await TestSwitch.StartAsync();
-        var connections = Connections(here.Switch);
+        await using var local = await TestSwitch.StartAsync();
+        await using var remote = await TestSwitch.StartAsync();
+        var connections = Connections(local.Switch);
         connections.Tell(new ConnectionCommands.Subscribe());
         await ExpectMsgAsync<ConnectionsSubscribed>(m => Assert.Empty(m.Peers), Timeout);
 
         var replyTo = CreateTestProbe();
-        connections.Tell(new ConnectionCommands.Dial(there.Address.ToString()), replyTo);
-        await replyTo.ExpectMsgAsync<Dialed>(m => Assert.Equal(there.PeerId.ToString(), m.PeerId), Timeout);
+        connections.Tell(new ConnectionCommands.Dial(remote.Address.ToString()), replyTo);
+        await replyTo.ExpectMsgAsync<Dialed>(m => Assert.Equal(remote.PeerId.ToString(), m.PeerId), Timeout);
         var up = (await ExpectMsgAsync<PeerUp>(Timeout)).Peer;
-        Assert.Equal(there.PeerId.ToString(), up.PeerId);
+        Assert.Equal(remote.PeerId.ToString(), up.PeerId);
         Assert.Contains(TestSwitch.Echo, up.Protocols);
         connections.Tell(new ConnectionCommands.List(), replyTo);
         await replyTo.ExpectMsgAsync<Connections>(m => Assert.Equal([up.PeerId], m.Peers.Select(p => p.PeerId)), Timeout);
@@ -35,27 +35,27 @@ public class ConnectionGuardianTests : PatientTestKit
         connections.Tell(new ConnectionCommands.Close(up.PeerId), replyTo);
         await replyTo.ExpectMsgAsync<Closed>(Timeout);
         await FishForMessageAsync<PeerDown>(m => m.PeerId == up.PeerId, Timeout);
-        Assert.Empty(here.Switch.ConnectedPeers);
+        Assert.Empty(local.Switch.ConnectedPeers);
     }
 
     [Fact]
     public async Task Restarted_actor_reports_connected_peers_to_subscribers_and_keeps_connections_open()
     {
-        await using var here = await TestSwitch.StartAsync();
-        await using var there = await TestSwitch.StartAsync();
-        var connections = Connections(here.Switch);
-        await here.Switch.DialAsync(there.Address);
-        await here.UntilIdentifiedAsync(there.PeerId);
+        await using var local = await TestSwitch.StartAsync();
+        await using var remote = await TestSwitch.StartAsync();
+        var connections = Connections(local.Switch);
+        await local.Switch.DialAsync(remote.Address);
+        await local.UntilIdentifiedAsync(remote.PeerId);
         connections.Tell(new ConnectionCommands.Subscribe());
         await ExpectMsgAsync<ConnectionsSubscribed>(m => Assert.Single(m.Peers), Timeout);
 
         Sys.ActorSelection("/user/connections/*").Tell(Kill.Instance);
 
-        await FishForMessageAsync<ConnectionsSubscribed>(m => m.Peers.Select(p => p.PeerId).SequenceEqual([there.PeerId.ToString()]), Timeout);
-        Assert.Equal([1, 2, 3], await here.EchoAsync(there.PeerId, [1, 2, 3]));
-        await there.Switch.DisconnectAsync(here.PeerId);
+        await FishForMessageAsync<ConnectionsSubscribed>(m => m.Peers.Select(p => p.PeerId).SequenceEqual([remote.PeerId.ToString()]), Timeout);
+        Assert.Equal([1, 2, 3], await local.EchoAsync(remote.PeerId, [1, 2, 3]));
+        await remote.Switch.DisconnectAsync(local.PeerId);
         await FishForMessageAsync<PeerDown>(_ => true, Timeout);
-        Assert.DoesNotContain($"disconnected {there.PeerId}", here.News.Take(here.News.Count - 1));
+        Assert.DoesNotContain($"disconnected {remote.PeerId}", local.Events.Take(local.Events.Count - 1));
     }
 
     [Theory]
@@ -63,8 +63,8 @@ public class ConnectionGuardianTests : PatientTestKit
     [InlineData("/ip4/127.0.0.1/tcp/1", ErrorCodes.PeerUnreachable)]
     public async Task Failed_dial_returns_a_refusal(string address, string code)
     {
-        await using var here = await TestSwitch.StartAsync();
-        Connections(here.Switch).Tell(new ConnectionCommands.Dial(address));
+        await using var local = await TestSwitch.StartAsync();
+        Connections(local.Switch).Tell(new ConnectionCommands.Dial(address));
         await ExpectMsgAsync<Refusal>(m => Assert.Equal(code, m.Code), Timeout);
     }
 
@@ -73,8 +73,8 @@ public class ConnectionGuardianTests : PatientTestKit
     {
         var network = new StuckSwitch();
         var connections = Connections(network);
-        var taken = TransportLimits.Dials + TransportLimits.WaitingDials;
-        for (var i = 0; i < taken + 5; i++)
+        var capacity = TransportLimits.Dials + TransportLimits.WaitingDials;
+        for (var i = 0; i < capacity + 5; i++)
         {
             connections.Tell(new ConnectionCommands.Dial("/ip4/127.0.0.1/tcp/1"));
         }
@@ -86,7 +86,7 @@ public class ConnectionGuardianTests : PatientTestKit
 
         Assert.Equal(TransportLimits.Dials, network.Dials);
         Sys.ActorSelection("/user/connections/*").Tell(Kill.Instance);
-        for (var i = 0; i < taken; i++)
+        for (var i = 0; i < capacity; i++)
         {
             await ExpectMsgAsync<Refusal>(m => Assert.Equal(ErrorCodes.Internal, m.Code), Timeout);
         }
@@ -95,27 +95,27 @@ public class ConnectionGuardianTests : PatientTestKit
     [Fact]
     public async Task Subscriber_converges_on_the_connected_peers_under_rapid_churn()
     {
-        await using var here = await TestSwitch.StartAsync();
-        var connections = Connections(here.Switch);
+        await using var local = await TestSwitch.StartAsync();
+        var connections = Connections(local.Switch);
         connections.Tell(new ConnectionCommands.Subscribe());
         await ExpectMsgAsync<ConnectionsSubscribed>(Timeout);
         await using var last = await TestSwitch.StartAsync();
         for (var i = 0; i < 10; i++)
         {
             await using var passing = await TestSwitch.StartAsync();
-            await passing.Switch.DialAsync(here.Address);
+            await passing.Switch.DialAsync(local.Address);
         }
 
-        await last.Switch.DialAsync(here.Address);
+        await last.Switch.DialAsync(local.Address);
         var known = new HashSet<string>();
         await Eventually.TrueAsync(async () =>
         {
-            while (await ReceiveOneAsync(TimeSpan.Zero) is { } news)
+            while (await ReceiveOneAsync(TimeSpan.Zero) is { } notification)
             {
-                _ = news is PeerUp up ? known.Add(up.Peer.PeerId) : news is PeerDown down && known.Remove(down.PeerId);
+                _ = notification is PeerUp up ? known.Add(up.Peer.PeerId) : notification is PeerDown down && known.Remove(down.PeerId);
             }
 
-            return known.SetEquals([last.PeerId.ToString()]) && here.Switch.ConnectedPeers.Count == 1;
+            return known.SetEquals([last.PeerId.ToString()]) && local.Switch.ConnectedPeers.Count == 1;
         });
     }
 

@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Transport;
 
-public class DhtGuardianTests : PatientTestKit
+public class DhtGuardianTests : LongTimeoutTestKit
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
     private static readonly KademliaOptions Options = new() { Validators = new Dictionary<string, IRecordValidator> { ["v"] = new AnyValue() } };
@@ -66,8 +66,8 @@ public class DhtGuardianTests : PatientTestKit
     public async Task Queries_over_the_limit_are_rejected_immediately_and_a_crash_fails_pending_queries()
     {
         var dht = Dht(new StuckRouting());
-        var taken = TransportLimits.DhtQueries + TransportLimits.WaitingDhtQueries;
-        for (var i = 0; i < taken + 3; i++)
+        var capacity = TransportLimits.DhtQueries + TransportLimits.WaitingDhtQueries;
+        for (var i = 0; i < capacity + 3; i++)
         {
             dht.Tell(new DhtCommands.Get(Key));
         }
@@ -78,7 +78,7 @@ public class DhtGuardianTests : PatientTestKit
         }
 
         Sys.ActorSelection("/user/dht/*").Tell(Kill.Instance);
-        for (var i = 0; i < taken; i++)
+        for (var i = 0; i < capacity; i++)
         {
             await ExpectMsgAsync<Refusal>(m => Assert.Equal(ErrorCodes.Internal, m.Code), Timeout);
         }
@@ -102,7 +102,7 @@ public class DhtGuardianTests : PatientTestKit
     private IActorRef Dht(IContentRouting routing) => Sys.ActorOf(Props.Create(() => new DhtGuardian(routing, NullLoggerFactory.Instance)), "dht");
 
     private static Task AskUntilAsync<T>(IActorRef dht, object command, Func<T, bool> satisfied) =>
-        Eventually.TrueAsync(async () => await dht.Ask<object>(command, Timeout) is T answer && satisfied(answer));
+        Eventually.TrueAsync(async () => await dht.Ask<object>(command, Timeout) is T response && satisfied(response));
 
     private sealed class AnyValue : IRecordValidator
     {

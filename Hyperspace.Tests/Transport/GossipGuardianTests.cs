@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Transport;
 
-public class GossipGuardianTests : PatientTestKit
+public class GossipGuardianTests : LongTimeoutTestKit
 {
     [Fact]
     public async Task Stopped_gossip_actor_is_recreated_with_its_subscriptions()

@@ -38,9 +38,9 @@ public class RejoinTests
             await using var peer = await PeerProcess.StartAsync(new PeerOptions { DataDirectory = directory.FullName }, apiPort: 0, CancellationToken.None);
             using var api = ApiClient.ForDataDirectory(directory.FullName);
             await friend.Switch.DialAsync(Multiaddr.Parse(peer.Listen[0]));
-            for (var comings = 1; comings <= 2; comings++)
+            for (var connectionCount = 1; connectionCount <= 2; connectionCount++)
             {
-                await friend.UntilNewsAsync(news => news.Count(n => n == $"identified {peer.PeerId}") == comings);
+                await friend.UntilEventsAsync(news => news.Count(n => n == $"identified {peer.PeerId}") == connectionCount);
                 await Eventually.TrueAsync(async () =>
                     (await api.CallAsync("node.peers"))!.AsArray() is [{ } known] && known["addresses"]!.AsArray().Count > 0
                 );
@@ -55,14 +55,14 @@ public class RejoinTests
 
     private static async Task RunUntilConnectedAsync(TestSwitch friend, PeerOptions options)
     {
-        int Heard(string news) => friend.News.Count(n => n == news);
+        int CountEvents(string news) => friend.Events.Count(n => n == news);
         await using var peer = await PeerProcess.StartAsync(options, apiPort: 0, CancellationToken.None);
-        var (came, left) = ($"identified {peer.PeerId}", $"disconnected {peer.PeerId}");
-        var before = Heard(left);
-        await friend.UntilNewsAsync(_ => Heard(came) > before);
+        var (identified, disconnected) = ($"identified {peer.PeerId}", $"disconnected {peer.PeerId}");
+        var before = CountEvents(disconnected);
+        await friend.UntilEventsAsync(_ => CountEvents(identified) > before);
         using var stop = new CancellationTokenSource();
         await stop.CancelAsync();
         await peer.RunAsync(stop.Token);
-        await friend.UntilNewsAsync(_ => Heard(left) > before);
+        await friend.UntilEventsAsync(_ => CountEvents(disconnected) > before);
     }
 }

@@ -20,11 +20,11 @@ public sealed class WholeProcess
 /// Tests backpressure: writes to a reader that stops reading are held back or dropped, so memory stays bounded and other readers are unaffected.
 /// </summary>
 [Collection(WholeProcess.Name)]
-public class SlowReaderTests : PatientTestKit
+public class SlowReaderTests : LongTimeoutTestKit
 {
     private const long Gigabyte = 1L << 30;
-    private const long Bound = 64L << 20;
-    private const string Deaf = "/test/deaf/1.0.0";
+    private const long MaxMemoryGrowth = 64L << 20;
+    private const string NonReadingProtocol = "/test/deaf/1.0.0";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Theory]
@@ -32,31 +32,31 @@ public class SlowReaderTests : PatientTestKit
     [InlineData(16)]
     public async Task Writing_a_gigabyte_to_a_peer_that_never_reads_blocks_the_writer(int streams)
     {
-        await using var here = await TestSwitch.StartAsync();
-        await using var there = await TestSwitch.StartAsync();
-        there.Switch.Handle(Deaf, async (_, stop) => await Task.Delay(System.Threading.Timeout.Infinite, stop), 32);
-        await here.Switch.DialAsync(there.Address);
-        await here.Ping.PingAsync(there.PeerId);
+        await using var local = await TestSwitch.StartAsync();
+        await using var remote = await TestSwitch.StartAsync();
+        remote.Switch.Handle(NonReadingProtocol, async (_, stop) => await Task.Delay(System.Threading.Timeout.Infinite, stop), 32);
+        await local.Switch.DialAsync(remote.Address);
+        await local.Ping.PingAsync(remote.PeerId);
         using var stop = new CancellationTokenSource();
-        var before = Memory();
+        var before = GetHeapBytes();
         long taken = 0;
 
         var writers = Enumerable
             .Range(0, streams)
-            .Select(_ => OfferAsync(here.Switch, there.PeerId, Gigabyte / streams, count => Interlocked.Add(ref taken, count), stop.Token))
+            .Select(_ => OfferAsync(local.Switch, remote.PeerId, Gigabyte / streams, count => Interlocked.Add(ref taken, count), stop.Token))
             .ToList();
         await Eventually.TrueAsync(() => Interlocked.Read(ref taken) >= streams * 192L * 1024, (int)Timeout.TotalSeconds);
         for (var round = 0; round < 20; round++)
         {
             using var late = new CancellationTokenSource(Timeout);
-            await here.Ping.PingAsync(there.PeerId, late.Token);
-            Assert.Equal([1, 2, 3], await there.EchoAsync(here.PeerId, [1, 2, 3]));
+            await local.Ping.PingAsync(remote.PeerId, late.Token);
+            Assert.Equal([1, 2, 3], await remote.EchoAsync(local.PeerId, [1, 2, 3]));
         }
 
-        var growth = Memory() - before;
+        var growth = GetHeapBytes() - before;
         Assert.All(writers, writer => Assert.False(writer.IsCompleted));
         Assert.True(taken <= streams * 512L * 1024, $"{taken} bytes were accepted from the writers although the receiver never reads.");
-        Assert.True(growth < Bound, $"Memory grew by {growth >> 20} MiB.");
+        Assert.True(growth < MaxMemoryGrowth, $"Memory grew by {growth >> 20} MiB.");
         await stop.CancelAsync();
         await Task.WhenAll(writers);
     }
@@ -68,7 +68,7 @@ public class SlowReaderTests : PatientTestKit
         const int Size = 256 * 1024;
         await using var publisher = await TestSwitch.StartAsync();
         await using var honest = await TestSwitch.StartAsync();
-        await using var deaf = await TestSwitch.StartAsync();
+        await using var nonReader = await TestSwitch.StartAsync();
 
         // The message history has a separate limit of 64 MiB per peer. Reduce it so that it does not affect the measurement.
         var parameters = new GossipSubParameters { MaxHistoryBytes = 1 << 20 };
@@ -85,16 +85,16 @@ public class SlowReaderTests : PatientTestKit
         await using var listening = new GossipSubService(honest.Switch, honest.Keys, new GossipSubOptions { Parameters = parameters });
         var received = 0;
         using var subscription = listening.Subscribe("topic", _ => Interlocked.Increment(ref received));
-        deaf.Switch.Handle("/meshsub/1.1.0", async (_, stop) => await Task.Delay(System.Threading.Timeout.Infinite, stop));
+        nonReader.Switch.Handle("/meshsub/1.1.0", async (_, stop) => await Task.Delay(System.Threading.Timeout.Infinite, stop));
         await publisher.Switch.DialAsync(honest.Address);
-        await publisher.Switch.DialAsync(deaf.Address);
-        await deaf.UntilIdentifiedAsync(publisher.PeerId);
-        await using var speaking = await deaf.Switch.OpenStreamAsync(publisher.PeerId, ["/meshsub/1.1.0"]);
+        await publisher.Switch.DialAsync(nonReader.Address);
+        await nonReader.UntilIdentifiedAsync(publisher.PeerId);
+        await using var speaking = await nonReader.Switch.OpenStreamAsync(publisher.PeerId, ["/meshsub/1.1.0"]);
         byte[] subscribe = [0x0a, 0x09, 0x08, 0x01, 0x12, 0x05, .. "topic"u8];
         await speaking.WriteMessageAsync(subscribe);
         await Eventually.TrueAsync(() => pubSub.GetSubscribers("topic").Count == 2);
         var data = new byte[Size];
-        var before = Memory();
+        var before = GetHeapBytes();
 
         for (var i = 0; i < Messages; i++)
         {
@@ -105,26 +105,26 @@ public class SlowReaderTests : PatientTestKit
         }
 
         await Eventually.TrueAsync(() => Volatile.Read(ref received) == Messages, (int)Timeout.TotalSeconds);
-        var growth = Memory() - before;
+        var growth = GetHeapBytes() - before;
         Assert.True(pubSub.Dropped > Messages / 2, $"Only {pubSub.Dropped} messages were dropped.");
-        Assert.True(growth < Bound, $"Memory grew by {growth >> 20} MiB.");
-        await publisher.Ping.PingAsync(deaf.PeerId);
+        Assert.True(growth < MaxMemoryGrowth, $"Memory grew by {growth >> 20} MiB.");
+        await publisher.Ping.PingAsync(nonReader.PeerId);
     }
 
     [Fact]
     public async Task Blocked_subscriber_actor_loses_gossip_while_other_subscribers_lose_none()
     {
         const int Messages = TransportLimits.WaitingMessages + 2048;
-        await using var here = await TestSwitch.StartAsync();
-        await using var there = await TestSwitch.StartAsync();
-        await using var pubSub = new GossipSubService(here.Switch, here.Keys, new GossipSubOptions());
-        await using var speaking = new GossipSubService(there.Switch, there.Keys, new GossipSubOptions());
+        await using var local = await TestSwitch.StartAsync();
+        await using var remote = await TestSwitch.StartAsync();
+        await using var pubSub = new GossipSubService(local.Switch, local.Keys, new GossipSubOptions());
+        await using var speaking = new GossipSubService(remote.Switch, remote.Keys, new GossipSubOptions());
         var gossip = Sys.ActorOf(Props.Create(() => new GossipGuardian(pubSub, NullLoggerFactory.Instance)), "gossip");
         using var wake = new ManualResetEventSlim();
         var (blocked, reading) = (new Counter(), new Counter());
         var sleeper = Sys.ActorOf(Props.Create(() => new Subscriber(gossip, blocked, wake)).WithDispatcher("akka.actor.default-blocking-io-dispatcher"));
         Sys.ActorOf(Props.Create(() => new Subscriber(gossip, reading, null)));
-        await here.Switch.DialAsync(there.Address);
+        await local.Switch.DialAsync(remote.Address);
         await Eventually.TrueAsync(() => speaking.GetSubscribers("topic").Count == 1);
 
         for (var i = 0; i < Messages; i++)
@@ -145,7 +145,7 @@ public class SlowReaderTests : PatientTestKit
         var piece = new byte[64 * 1024];
         try
         {
-            await using var stream = await network.OpenStreamAsync(peer, [Deaf], stop);
+            await using var stream = await network.OpenStreamAsync(peer, [NonReadingProtocol], stop);
             for (; bytes > 0; bytes -= piece.Length)
             {
                 await stream.WriteAsync(piece, stop);
@@ -159,7 +159,7 @@ public class SlowReaderTests : PatientTestKit
     }
 
     /// <summary>Returns the size of the managed heap after a full collection, in bytes.</summary>
-    private static long Memory()
+    private static long GetHeapBytes()
     {
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
 

@@ -14,9 +14,9 @@ public sealed class McpInstallTests : IDisposable
     {
         var file = Path.Combine(_home.FullName, ".claude.json");
         await File.WriteAllTextAsync(file, """{"theme":"dark","mcpServers":{"other":{"command":"x"}}}""");
-        var told = await RunAsync("claude", "--yes");
-        Assert.Equal(0, told.ExitCode);
-        Assert.Contains("existing file", told.Output, StringComparison.Ordinal);
+        var result = await RunAsync("claude", "--yes");
+        Assert.Equal(0, result.ExitCode);
+        Assert.Contains("existing file", result.Output, StringComparison.Ordinal);
         var configuration = JsonNode.Parse(await File.ReadAllTextAsync(file))!;
         Assert.Equal("dark", configuration["theme"]!.ToString());
         Assert.Equal("x", configuration["mcpServers"]!["other"]!["command"]!.ToString());
@@ -29,9 +29,9 @@ public sealed class McpInstallTests : IDisposable
     [InlineData("cursor", 1, "Pass --yes")]
     public async Task Nothing_is_written_for_an_unknown_client_or_without_confirmation(string client, int exitCode, string words)
     {
-        var told = await RunAsync(client);
-        Assert.Equal(exitCode, told.ExitCode);
-        Assert.Contains(words, told.Errors, StringComparison.Ordinal);
+        var result = await RunAsync(client);
+        Assert.Equal(exitCode, result.ExitCode);
+        Assert.Contains(words, result.Errors, StringComparison.Ordinal);
         Assert.Empty(_home.GetFileSystemInfos());
     }
 
@@ -42,9 +42,9 @@ public sealed class McpInstallTests : IDisposable
     public async Task Install_creates_a_missing_configuration_file(string client, string file, string member)
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "The configuration paths are different on other operating systems.");
-        var told = await RunAsync(client, "--yes");
-        Assert.True(told.ExitCode == 0, told.Errors);
-        Assert.Contains("new file", told.Output, StringComparison.Ordinal);
+        var result = await RunAsync(client, "--yes");
+        Assert.True(result.ExitCode == 0, result.Errors);
+        Assert.Contains("new file", result.Output, StringComparison.Ordinal);
         var configuration = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(_home.FullName, file)))!;
         Assert.NotNull(configuration[member]!["hyperspace"]!["command"]);
     }
@@ -55,9 +55,9 @@ public sealed class McpInstallTests : IDisposable
         var file = Path.Combine(_home.FullName, ".cursor", "mcp.json");
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
         await File.WriteAllTextAsync(file, "{ /* mine */ }");
-        var told = await RunAsync("cursor", "--yes");
-        Assert.Contains("manually", told.Errors, StringComparison.Ordinal);
-        Assert.Contains("\"hyperspace\": {", told.Output, StringComparison.Ordinal);
+        var result = await RunAsync("cursor", "--yes");
+        Assert.Contains("manually", result.Errors, StringComparison.Ordinal);
+        Assert.Contains("\"hyperspace\": {", result.Output, StringComparison.Ordinal);
         Assert.Equal("{ /* mine */ }", await File.ReadAllTextAsync(file));
     }
 

@@ -21,7 +21,7 @@ public class NetSessionTests
         Assert.Equal(2, addresses.Distinct().Count());
         Assert.All(addresses, a => Assert.EndsWith($"/p2p/{PeerOfSeedZero}", a, StringComparison.Ordinal));
         process.StandardInput.Close();
-        Assert.Equal(new CliResult(0, "", ""), await Cli.EndAsync(process));
+        Assert.Equal(new CliResult(0, "", ""), await Cli.WaitForExitAsync(process));
     }
 
     [Fact]
@@ -30,7 +30,7 @@ public class NetSessionTests
         using var process = Cli.Start(null, "net");
         await process.StandardInput.WriteLineAsync("""{"id":"p","cmd":"publish","topic":"t","size":10,"count":20,"rate":40}""");
         process.StandardInput.Close();
-        var result = await Cli.EndAsync(process);
+        var result = await Cli.WaitForExitAsync(process);
         Assert.Equal(0, result.ExitCode);
         Assert.Contains("""{"id":"p","ok":true,"count":20,""", result.Output, StringComparison.Ordinal);
     }
@@ -56,14 +56,14 @@ public class NetSessionTests
     [InlineData("""{"id":7,"cmd":"unsubscribe","topic":"t"}""", "7", "not subscribed to")]
     [InlineData("""{"id":7,"cmd":"dht.put","key":"no-namespace","value":"1"}""", "7", "namespace")]
     [InlineData("""{"id":7,"cmd":"dht.provide","keyBase64":"AAAA"}""", "7", "34 bytes")]
-    public async Task Invalid_command_line_returns_a_descriptive_error(string line, string? id, string said)
+    public async Task Invalid_command_line_returns_a_descriptive_error(string line, string? id, string expectedError)
     {
         using var output = new MemoryStream();
         await RunAsync(line + "\n", output);
         var reply = Lines(output)[1];
         Assert.False(reply.GetProperty("ok").GetBoolean());
         Assert.Equal(id ?? "null", reply.GetProperty("id").GetRawText());
-        Assert.Contains(said, reply.GetProperty("error").GetString(), StringComparison.Ordinal);
+        Assert.Contains(expectedError, reply.GetProperty("error").GetString(), StringComparison.Ordinal);
     }
 
     [Fact]

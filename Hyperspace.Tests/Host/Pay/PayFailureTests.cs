@@ -27,9 +27,9 @@ public sealed class PayFailureTests : IAsyncLifetime
     [InlineData(ErrorCodes.Timeout, HttpStatusCode.GatewayTimeout)]
     public async Task Failed_call_is_not_charged_over_MPP_or_x402(string code, HttpStatusCode status)
     {
-        _shop.Echo.Answer = ToolRun.Failure(code, "no", "what it said");
-        using var asked = await _shop.PostAsync();
-        foreach (var (mpp, x402) in ((string?, string?)[])[(_payer.Mpp(asked.Challenge()), null), (null, _payer.X402(asked.Required(), DateTimeOffset.UtcNow))])
+        _shop.Echo.Result = ToolRun.Failure(code, "no", "what it said");
+        using var unpaid = await _shop.PostAsync();
+        foreach (var (mpp, x402) in ((string?, string?)[])[(_payer.Mpp(unpaid.Challenge()), null), (null, _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow))])
         {
             var runs = _shop.Echo.Runs;
             for (var again = 0; again < 2; again++)
@@ -49,31 +49,31 @@ public sealed class PayFailureTests : IAsyncLifetime
             Assert.Equal(runs + 1, _shop.Echo.Runs);
         }
 
-        await NothingIsOwedAsync();
+        await AssertNothingOwedAsync();
         await _shop.RestartAsync();
-        await NothingIsOwedAsync();
+        await AssertNothingOwedAsync();
     }
 
     [Fact]
     public async Task Call_is_not_charged_when_the_runner_throws()
     {
-        _shop.Echo.Defect = new InvalidOperationException("a defect");
-        using var asked = await _shop.PostAsync();
-        using var response = await _shop.PostAsync(mpp: _payer.Mpp(asked.Challenge()));
+        _shop.Echo.ExceptionToThrow = new InvalidOperationException("a defect");
+        using var unpaid = await _shop.PostAsync();
+        using var response = await _shop.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
         Assert.Equal(HttpStatusCode.BadGateway, response.StatusCode);
-        await NothingIsOwedAsync();
+        await AssertNothingOwedAsync();
     }
 
     [Fact]
     public async Task Idempotency_key_of_a_failed_call_can_be_reused_with_a_new_payment()
     {
-        _shop.Echo.Answer = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
-        using var asked = await _shop.PostAsync();
-        var credential = _payer.Mpp(asked.Challenge());
+        _shop.Echo.Result = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
+        using var unpaid = await _shop.PostAsync();
+        var credential = _payer.Mpp(unpaid.Challenge());
         using var failed = await _shop.PostAsync(mpp: credential, key: "k");
         Assert.Equal(HttpStatusCode.BadGateway, failed.StatusCode);
 
-        _shop.Echo.Answer = null;
+        _shop.Echo.Result = null;
         using var same = await _shop.PostAsync(mpp: credential, key: "k");
         Assert.Equal(HttpStatusCode.BadGateway, same.StatusCode);
         using var again = await _shop.PostAsync();
@@ -90,13 +90,13 @@ public sealed class PayFailureTests : IAsyncLifetime
     [Fact]
     public async Task Failed_calls_over_the_refund_limit_are_charged()
     {
-        _shop.Echo.Answer = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
+        _shop.Echo.Result = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
         var statuses = new List<HttpStatusCode>();
         var last = "";
         for (var n = 0; n <= ChannelLimits.RefundsPerWindow; n++)
         {
-            using var asked = await _shop.PostAsync();
-            using var response = await _shop.PostAsync(mpp: _payer.Mpp(asked.Challenge()));
+            using var unpaid = await _shop.PostAsync();
+            using var response = await _shop.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
             statuses.Add(response.StatusCode);
             last = await response.Content.ReadAsStringAsync();
         }
@@ -110,16 +110,16 @@ public sealed class PayFailureTests : IAsyncLifetime
     public async Task Failed_call_is_charged_when_refunds_are_disabled()
     {
         await using var strict = await PayShop.StartAsync(refunds: false);
-        strict.Echo.Answer = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
-        using var asked = await strict.PostAsync();
-        using var response = await strict.PostAsync(mpp: _payer.Mpp(asked.Challenge()));
+        strict.Echo.Result = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
+        using var unpaid = await strict.PostAsync();
+        using var response = await strict.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         Assert.Contains("\"charged\":true", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
-    private async Task NothingIsOwedAsync()
+    private async Task AssertNothingOwedAsync()
     {
-        var view = await Eventually.SeenAsync(ViewAsync, view => view.Unsettled.IsZero);
+        var view = await Eventually.PollAsync(ViewAsync, view => view.Unsettled.IsZero);
         Assert.Equal((0UL, 0UL), (view.Settled.MicroUnits, view.Owed.MicroUnits));
         await _shop.Charges.Ask<ChargeView>(new ChargeCommands.Settle(_payer.Key), EngineFixture.Timeout);
         Assert.Empty(_shop.Chain.Submitted);

@@ -23,10 +23,10 @@ public sealed class PayRequestTests : IAsyncLifetime
     [InlineData("text=a%20b%2Bc&count=1&count=2", """{"text":"a b+c","count":2}""")]
     public async Task Query_parameters_are_converted_to_the_schema_types(string query, string parameters)
     {
-        using var asked = await _shop.Client.GetAsync(_shop.Url("typed?" + query));
-        Assert.Equal(HttpStatusCode.PaymentRequired, asked.StatusCode);
+        using var unpaid = await _shop.Client.GetAsync(_shop.Url("typed?" + query));
+        Assert.Equal(HttpStatusCode.PaymentRequired, unpaid.StatusCode);
         using var request = new HttpRequestMessage(HttpMethod.Get, _shop.Url("typed?" + query));
-        request.Headers.TryAddWithoutValidation("Authorization", _payer.Mpp(asked.Challenge()));
+        request.Headers.TryAddWithoutValidation("Authorization", _payer.Mpp(unpaid.Challenge()));
         using var served = await _shop.Client.SendAsync(request);
         using var body = JsonDocument.Parse(await served.Content.ReadAsStringAsync());
         Assert.Equal(parameters, body.RootElement.GetProperty("structured").GetRawText());

@@ -47,7 +47,7 @@ internal sealed class PayShop : IAsyncDisposable
     public IActorRef Charges => _engine.Get<ActorKeys.Charges>();
 
     /// <summary>Makes every write to the payment journal fail, or restores normal writes.</summary>
-    public void SetFull(bool isFull) => _engine.SetFull("payments.db", isFull);
+    public void SetDiskFull(bool isFull) => _engine.SetDiskFull("payments.db", isFull);
 
     public HttpClient Client { get; } = new(new SocketsHttpHandler { MaxConnectionsPerServer = 32 });
 
@@ -187,13 +187,13 @@ internal sealed class EchoRunner : IToolRunner
     /// <summary>The gate that each run waits for.</summary>
     public TaskCompletionSource Gate { get; set; } = Open();
 
-    public Refusal? Unready { get; set; }
+    public Refusal? PrepareRefusal { get; set; }
 
     /// <summary>The result of each run, or null to return the run number and the parameters.</summary>
-    public ToolRun? Answer { get; set; }
+    public ToolRun? Result { get; set; }
 
     /// <summary>The exception that each run throws, or null if runs do not throw.</summary>
-    public Exception? Defect { get; set; }
+    public Exception? ExceptionToThrow { get; set; }
 
     public static TaskCompletionSource Open()
     {
@@ -204,12 +204,12 @@ internal sealed class EchoRunner : IToolRunner
 
     public Refusal? Accept(string configuration) => null;
 
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) => new(Unready);
+    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) => new(PrepareRefusal);
 
     public async Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
     {
         var run = Interlocked.Increment(ref _runs);
         await Gate.Task.WaitAsync(cancellationToken);
-        return Defect is not null ? throw Defect : Answer ?? ToolRun.Success($"run {run}", parameters);
+        return ExceptionToThrow is not null ? throw ExceptionToThrow : Result ?? ToolRun.Success($"run {run}", parameters);
     }
 }

@@ -46,9 +46,9 @@ public sealed class PayTests : IAsyncLifetime
     public async Task Image_result_is_returned_in_full_and_replayed_for_the_same_payment()
     {
         var picture = new byte[2 * 1024 * 1024];
-        _shop.Echo.Answer = ToolRun.Success("[image]", blocks: [ContentBlocks.Of(picture, "image/png")]);
-        using var asked = await _shop.PostAsync();
-        var credential = _payer.Mpp(asked.Challenge());
+        _shop.Echo.Result = ToolRun.Success("[image]", blocks: [ContentBlocks.Of(picture, "image/png")]);
+        using var unpaid = await _shop.PostAsync();
+        var credential = _payer.Mpp(unpaid.Challenge());
         using var first = await _shop.PostAsync(mpp: credential, key: "picture");
         using var again = await _shop.PostAsync(mpp: credential, key: "picture");
         var body = await first.Content.ReadAsByteArrayAsync();
@@ -66,12 +66,12 @@ public sealed class PayTests : IAsyncLifetime
     [Fact]
     public async Task MPP_and_x402_payments_each_return_a_receipt()
     {
-        using var asked = await _shop.PostAsync();
-        using var mpp = await _shop.PostAsync(mpp: _payer.Mpp(asked.Challenge()));
+        using var unpaid = await _shop.PostAsync();
+        using var mpp = await _shop.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
         Assert.Equal(HttpStatusCode.OK, mpp.StatusCode);
         Assert.Equal("private", mpp.Headers.CacheControl!.ToString());
         var receipt = MppReceipt.Read(mpp.Headers.GetValues("Payment-Receipt").Single())!;
-        var answered = MppChallenge.ReadAll([asked.Challenge()]).Single();
+        var answered = MppChallenge.ReadAll([unpaid.Challenge()]).Single();
         Assert.Equal(("evm", Hex.Encode(EvmCharge.ComputeNonce(answered.Id, answered.Realm))), (receipt.Method, receipt.Reference));
         using var body = JsonDocument.Parse(await mpp.Content.ReadAsStringAsync());
         Assert.Equal(
@@ -79,7 +79,7 @@ public sealed class PayTests : IAsyncLifetime
             (body.RootElement.GetProperty("content").GetString(), body.RootElement.GetProperty("structured").GetProperty("text").GetString())
         );
 
-        using var x402 = await _shop.PostAsync(x402: _payer.X402(asked.Required(), DateTimeOffset.UtcNow));
+        using var x402 = await _shop.PostAsync(x402: _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow));
         Assert.Equal(HttpStatusCode.OK, x402.StatusCode);
         var settled = JsonDocument.Parse(Convert.FromBase64String(x402.Headers.GetValues("PAYMENT-RESPONSE").Single())).RootElement;
         Assert.True(settled.GetProperty("success").GetBoolean());
@@ -104,22 +104,22 @@ public sealed class PayTests : IAsyncLifetime
     [InlineData(true)]
     public async Task Replayed_credential_returns_the_same_response_and_is_charged_once(bool x402)
     {
-        using var asked = await _shop.PostAsync();
-        var credential = x402 ? _payer.X402(asked.Required(), DateTimeOffset.UtcNow) : _payer.Mpp(asked.Challenge());
+        using var unpaid = await _shop.PostAsync();
+        var credential = x402 ? _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow) : _payer.Mpp(unpaid.Challenge());
         var gate = _shop.Echo.Gate = new TaskCompletionSource();
-        var waiting = Enumerable.Range(0, 16).Select(_ => AnswerAsync(credential, x402)).ToList();
+        var waiting = Enumerable.Range(0, 16).Select(_ => ResponseAsync(credential, x402)).ToList();
         gate.SetResult();
         var answers = await Task.WhenAll(waiting);
         Assert.Equal(HttpStatusCode.OK, answers[0].Status);
-        Assert.Single(answers.Append(await AnswerAsync(credential, x402)).Distinct());
+        Assert.Single(answers.Append(await ResponseAsync(credential, x402)).Distinct());
 
-        Assert.Equal(HttpStatusCode.PaymentRequired, (await AnswerAsync(credential, x402, "other")).Status);
+        Assert.Equal(HttpStatusCode.PaymentRequired, (await ResponseAsync(credential, x402, "other")).Status);
         Assert.Equal((1, 1000UL), await ChargesAsync());
 
         // The response survives a restart.
         await _shop.RestartAsync();
-        Assert.Equal(answers[0], await AnswerAsync(credential, x402));
-        Assert.Equal(HttpStatusCode.PaymentRequired, (await AnswerAsync(credential, x402, "other")).Status);
+        Assert.Equal(answers[0], await ResponseAsync(credential, x402));
+        Assert.Equal(HttpStatusCode.PaymentRequired, (await ResponseAsync(credential, x402, "other")).Status);
         Assert.Equal((1, 1000UL), await ChargesAsync());
         Assert.Equal(1, _shop.Echo.Runs);
     }
@@ -127,17 +127,17 @@ public sealed class PayTests : IAsyncLifetime
     [Fact]
     public async Task Call_served_during_a_journal_failure_is_still_charged()
     {
-        using var asked = await _shop.PostAsync();
+        using var unpaid = await _shop.PostAsync();
         var gate = _shop.Echo.Gate = new TaskCompletionSource();
-        var served = AnswerAsync(_payer.Mpp(asked.Challenge()), x402: false);
+        var served = ResponseAsync(_payer.Mpp(unpaid.Challenge()), x402: false);
         await Eventually.TrueAsync(() => _shop.Echo.Runs > 0);
-        _shop.SetFull(true);
+        _shop.SetDiskFull(true);
         gate.SetResult();
         Assert.Equal(HttpStatusCode.OK, (await served).Status);
-        _shop.SetFull(false);
+        _shop.SetDiskFull(false);
 
         // The payer's actor may still respond with the error of a recently failed write.
-        await Eventually.SeenAsync(
+        await Eventually.PollAsync(
             () => _shop.Charges.Ask<object>(new ChargeCommands.Settle(_payer.Key), EngineFixture.Timeout),
             answer => answer is ChargeView { Settled.MicroUnits: 1000 }
         );
@@ -146,20 +146,20 @@ public sealed class PayTests : IAsyncLifetime
     [Fact]
     public async Task Credential_that_is_public_on_chain_needs_the_idempotency_key_to_get_the_response()
     {
-        using var asked = await _shop.PostAsync();
-        var (open, keyed) = (_payer.X402(asked.Required(), DateTimeOffset.UtcNow), _payer.X402(asked.Required(), DateTimeOffset.UtcNow));
-        Assert.Equal(HttpStatusCode.OK, (await AnswerAsync(open, x402: true)).Status);
+        using var unpaid = await _shop.PostAsync();
+        var (open, keyed) = (_payer.X402(unpaid.Required(), DateTimeOffset.UtcNow), _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow));
+        Assert.Equal(HttpStatusCode.OK, (await ResponseAsync(open, x402: true)).Status);
         var bought = await BodyAsync(null, keyed, "k");
         await _shop.Charges.Ask<ChargeView>(new ChargeCommands.Settle(_payer.Key), EngineFixture.Timeout);
-        Assert.Equal(HttpStatusCode.Conflict, (await AnswerAsync(open, x402: true)).Status);
+        Assert.Equal(HttpStatusCode.Conflict, (await ResponseAsync(open, x402: true)).Status);
         Assert.Equal(bought, await BodyAsync(null, keyed, "k"));
     }
 
     [Fact]
     public async Task Credential_is_bound_to_its_route_and_body()
     {
-        using var asked = await _shop.PostAsync();
-        var (mpp, x402) = (_payer.Mpp(asked.Challenge()), _payer.X402(asked.Required(), DateTimeOffset.UtcNow));
+        using var unpaid = await _shop.PostAsync();
+        var (mpp, x402) = (_payer.Mpp(unpaid.Challenge()), _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow));
         Assert.Equal(HttpStatusCode.PaymentRequired, await StatusAsync(mpp, x402: false, "other"));
         Assert.Equal(HttpStatusCode.PaymentRequired, await StatusAsync(x402, x402: true, "other"));
         Assert.Equal(HttpStatusCode.PaymentRequired, await StatusAsync(mpp, x402: false, "echo?a=1"));
@@ -172,12 +172,12 @@ public sealed class PayTests : IAsyncLifetime
     [Fact]
     public async Task Same_idempotency_key_returns_the_same_body_for_one_charge()
     {
-        using var asked = await _shop.PostAsync();
+        using var unpaid = await _shop.PostAsync();
         var gate = _shop.Echo.Gate = new TaskCompletionSource();
         var waiting = Enumerable
             .Range(0, 8)
             .Select(n =>
-                BodyAsync(n % 2 == 0 ? _payer.Mpp(asked.Challenge()) : null, n % 2 == 0 ? null : _payer.X402(asked.Required(), DateTimeOffset.UtcNow), "k")
+                BodyAsync(n % 2 == 0 ? _payer.Mpp(unpaid.Challenge()) : null, n % 2 == 0 ? null : _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow), "k")
             )
             .ToList();
         gate.SetResult();
@@ -199,8 +199,8 @@ public sealed class PayTests : IAsyncLifetime
     [Fact]
     public async Task Paid_call_continues_after_the_client_disconnects()
     {
-        using var asked = await _shop.PostAsync();
-        var credential = _payer.Mpp(asked.Challenge());
+        using var unpaid = await _shop.PostAsync();
+        var credential = _payer.Mpp(unpaid.Challenge());
         var gate = _shop.Echo.Gate = new TaskCompletionSource();
         using (var gone = new CancellationTokenSource())
         {
@@ -231,9 +231,9 @@ public sealed class PayTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.MethodNotAllowed, (await _shop.Client.DeleteAsync(_shop.Url())).StatusCode);
         Assert.Equal(HttpStatusCode.PaymentRequired, (await _shop.Client.GetAsync(_shop.Url("echo?text=hello"))).StatusCode);
 
-        using var asked = await _shop.PostAsync();
-        _shop.Echo.Unready = new Refusal(ErrorCodes.ToolFailed, "not now");
-        using var unready = await _shop.PostAsync(mpp: _payer.Mpp(asked.Challenge()));
+        using var unpaid = await _shop.PostAsync();
+        _shop.Echo.PrepareRefusal = new Refusal(ErrorCodes.ToolFailed, "not now");
+        using var unready = await _shop.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
         Assert.Equal(HttpStatusCode.ServiceUnavailable, unready.StatusCode);
         Assert.Equal(0, _shop.Echo.Runs);
     }
@@ -242,13 +242,13 @@ public sealed class PayTests : IAsyncLifetime
     public async Task Tool_does_not_run_when_the_balance_is_insufficient_or_unknown()
     {
         _shop.Chain.Balance = 999;
-        using var asked = await _shop.PostAsync();
-        using var poor = await _shop.PostAsync(mpp: _payer.Mpp(asked.Challenge()));
+        using var unpaid = await _shop.PostAsync();
+        using var poor = await _shop.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
         Assert.Equal(HttpStatusCode.PaymentRequired, poor.StatusCode);
         Assert.Contains("payment-insufficient", await poor.Content.ReadAsStringAsync(), StringComparison.Ordinal);
 
         _shop.Chain.IsDown = true;
-        using var unknown = await _shop.PostAsync(mpp: new Payer("another").Mpp(asked.Challenge()));
+        using var unknown = await _shop.PostAsync(mpp: new Payer("another").Mpp(unpaid.Challenge()));
         Assert.Equal(HttpStatusCode.ServiceUnavailable, unknown.StatusCode);
         Assert.Equal(0, _shop.Echo.Runs);
     }
@@ -256,8 +256,8 @@ public sealed class PayTests : IAsyncLifetime
     [Fact]
     public async Task Request_with_two_payments_is_rejected()
     {
-        using var asked = await _shop.PostAsync();
-        using var both = await _shop.PostAsync(mpp: _payer.Mpp(asked.Challenge()), x402: _payer.X402(asked.Required(), DateTimeOffset.UtcNow));
+        using var unpaid = await _shop.PostAsync();
+        using var both = await _shop.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()), x402: _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow));
         Assert.Equal(HttpStatusCode.PaymentRequired, both.StatusCode);
         Assert.Contains("malformed-credential", await both.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
@@ -277,7 +277,7 @@ public sealed class PayTests : IAsyncLifetime
         Assert.Contains(HttpStatusCode.TooManyRequests, statuses);
     }
 
-    private async Task<(HttpStatusCode Status, string Body)> AnswerAsync(string credential, bool x402, string tool = "echo")
+    private async Task<(HttpStatusCode Status, string Body)> ResponseAsync(string credential, bool x402, string tool = "echo")
     {
         using var response = await _shop.PostAsync(tool, mpp: x402 ? null : credential, x402: x402 ? credential : null);
         return (response.StatusCode, await response.Content.ReadAsStringAsync());

@@ -52,10 +52,10 @@ public sealed class ExperienceStoreTests : IDisposable
         {
             Assert.Equal(
                 RunWriteResult.Stored,
-                await store.RecordAsync(Runs.TaskType, first, Runs.Kept(first), new RunOrigin("ctx_1", new SessionId("ses_1")), null)
+                await store.RecordAsync(Runs.TaskType, first, Runs.Stored(first), new RunOrigin("ctx_1", new SessionId("ses_1")), null)
             );
-            Assert.Equal(RunWriteResult.Stored, await store.RecordAsync(Runs.TaskType, second, Runs.Kept(second), new RunOrigin(null, null), null));
-            Assert.Equal(RunWriteResult.AlreadyExists, await store.RecordAsync(Runs.TaskType, first, Runs.Kept(first), new RunOrigin("ctx_2", null), null));
+            Assert.Equal(RunWriteResult.Stored, await store.RecordAsync(Runs.TaskType, second, Runs.Stored(second), new RunOrigin(null, null), null));
+            Assert.Equal(RunWriteResult.AlreadyExists, await store.RecordAsync(Runs.TaskType, first, Runs.Stored(first), new RunOrigin("ctx_2", null), null));
         }
 
         await using var again = Open(limits);
@@ -104,15 +104,15 @@ public sealed class ExperienceStoreTests : IDisposable
         {
             foreach (var run in tried)
             {
-                await store.RecordAsync(Runs.TaskType, run, Runs.Kept(run), new RunOrigin(null, null), null);
+                await store.RecordAsync(Runs.TaskType, run, Runs.Stored(run), new RunOrigin(null, null), null);
                 await store.FinishAsync(Runs.TaskType, run.Id);
             }
         }
 
         await using var again = Open();
         Assert.False(Has((await again.GetIdsAsync(Runs.TaskType)).Advertised, tried[^2]));
-        Assert.Equal(new Attempts(40, 1), (await again.GetAttemptsAsync(Runs.TaskType)).Find(Runs.Kept(tried[0]).Goal));
-        Assert.Null((await again.GetAttemptsAsync("other")).Find(Runs.Kept(tried[0]).Goal));
+        Assert.Equal(new Attempts(40, 1), (await again.GetAttemptsAsync(Runs.TaskType)).Find(Runs.Stored(tried[0]).Goal));
+        Assert.Null((await again.GetAttemptsAsync("other")).Find(Runs.Stored(tried[0]).Goal));
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed class ExperienceStoreTests : IDisposable
         var run = Runs.Sealed(1, 1.0, "yamux");
         await using (var store = Open())
         {
-            await store.RecordAsync(Runs.TaskType, run, Runs.Kept(run), new RunOrigin("ctx_1", null), null);
+            await store.RecordAsync(Runs.TaskType, run, Runs.Stored(run), new RunOrigin("ctx_1", null), null);
         }
 
         var path = Path.Combine(_directory, ExperienceFile.FileName);
@@ -134,7 +134,7 @@ public sealed class ExperienceStoreTests : IDisposable
         await using var again = Open();
         Assert.Equal(new RunOrigin("ctx_1", null), Assert.Single(await again.GetUnfinishedAsync(Runs.TaskType)).Origin);
         var next = Runs.Sealed(1, 1.0, "noise");
-        Assert.Equal(RunWriteResult.Stored, await again.RecordAsync(Runs.TaskType, next, Runs.Kept(next), new RunOrigin(null, new SessionId("ses_1")), null));
+        Assert.Equal(RunWriteResult.Stored, await again.RecordAsync(Runs.TaskType, next, Runs.Stored(next), new RunOrigin(null, new SessionId("ses_1")), null));
     }
 
     [Fact]
@@ -149,7 +149,7 @@ public sealed class ExperienceStoreTests : IDisposable
         await Task.WhenAll(runs.Select(run => store.KeepAsync(run)));
         var loaded = (await store.LoadAsync(Runs.TaskType, small)).Select(envelope => StoredTrajectory.Read(envelope, Runs.TaskType, out _)!).ToList();
         Assert.InRange(loaded.Count, 1, 48);
-        Assert.Equal(Ids(runs.Select(run => Runs.Kept(run))), Ids(loaded));
+        Assert.Equal(Ids(runs.Select(run => Runs.Stored(run))), Ids(loaded));
 
         IEnumerable<string> Ids(IEnumerable<StoredTrajectory> some) =>
             some.Aggregate(TrajectoryState.Empty(Self, small), (state, run) => state.Add(run)).BestFirst.Select(run => run.Id);
@@ -251,17 +251,17 @@ public sealed class ExperienceStoreTests : IDisposable
     {
         await using var store = Open();
         var (first, second) = (Runs.Sealed(2, 1.0, "first"), Runs.Sealed(2, 1.0, "second"));
-        Assert.Equal(RunWriteResult.Failed, await InTime(store.AddAsync(Runs.TaskType, first, Runs.Kept(first), new RunBody("no hash", new byte[1]))));
-        Assert.Equal(RunWriteResult.Stored, await InTime(store.KeepAsync(first)));
+        Assert.Equal(RunWriteResult.Failed, await WithTimeout(store.AddAsync(Runs.TaskType, first, Runs.Stored(first), new RunBody("no hash", new byte[1]))));
+        Assert.Equal(RunWriteResult.Stored, await WithTimeout(store.KeepAsync(first)));
 
         Execute("ALTER TABLE runs RENAME TO away");
-        Assert.Equal(RunWriteResult.Failed, await InTime(store.KeepAsync(second)));
-        Assert.Equal(RunWriteResult.Failed, await InTime(store.KeepAsync(second)));
+        Assert.Equal(RunWriteResult.Failed, await WithTimeout(store.KeepAsync(second)));
+        Assert.Equal(RunWriteResult.Failed, await WithTimeout(store.KeepAsync(second)));
         Execute("ALTER TABLE away RENAME TO runs");
-        Assert.Equal(RunWriteResult.Stored, await InTime(store.KeepAsync(second)));
+        Assert.Equal(RunWriteResult.Stored, await WithTimeout(store.KeepAsync(second)));
         Assert.Equal(2, (await store.GetIdsAsync(Runs.TaskType)).Advertised.Count);
 
-        static Task<RunWriteResult> InTime(Task<RunWriteResult> written) => written.WaitAsync(TimeSpan.FromSeconds(60));
+        static Task<RunWriteResult> WithTimeout(Task<RunWriteResult> written) => written.WaitAsync(TimeSpan.FromSeconds(60));
     }
 
     [Fact]

@@ -97,10 +97,10 @@ internal static class Runs
         return Seal(author, EnvelopeTypes.PlaybookDelta, new PlaybookDelta { TaskType = TaskType, Tombstones = { tombstone } }, serial);
     }
 
-    public static StoredTrajectory Kept(int author, double reward, string input = "", int serial = 0, params TrajectoryStep[] steps) =>
-        Kept(Sealed(author, reward, input, serial, TaskType, steps));
+    public static StoredTrajectory Stored(int author, double reward, string input = "", int serial = 0, params TrajectoryStep[] steps) =>
+        Stored(Sealed(author, reward, input, serial, TaskType, steps));
 
-    public static StoredTrajectory Repair(int author, double reward, string input, StoredTrajectory repairs) => Kept(SealedRepair(author, reward, input, repairs));
+    public static StoredTrajectory Repair(int author, double reward, string input, StoredTrajectory repairs) => Stored(SealedRepair(author, reward, input, repairs));
 
     public static SignedEnvelope SealedRepair(int author, double reward, string input, StoredTrajectory repairs) =>
         Seal(
@@ -116,8 +116,8 @@ internal static class Runs
             }
         );
 
-    public static StoredTrajectory Kept(SignedEnvelope envelope, string taskType = TaskType) => StoredTrajectory.Read(envelope, taskType, out _)!;
+    public static StoredTrajectory Stored(SignedEnvelope envelope, string taskType = TaskType) => StoredTrajectory.Read(envelope, taskType, out _)!;
 
     public static Task<RunWriteResult> KeepAsync(this IExperienceStore store, SignedEnvelope envelope, string taskType = TaskType) =>
-        store.AddAsync(taskType, envelope, Kept(envelope, taskType));
+        store.AddAsync(taskType, envelope, Stored(envelope, taskType));
 }

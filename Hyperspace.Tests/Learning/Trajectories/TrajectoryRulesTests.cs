@@ -125,11 +125,11 @@ public class TrajectoryRulesTests
     [Fact]
     public void Step_with_a_negative_duration_or_no_name_is_rejected()
     {
-        Assert.Equal(ErrorCodes.InvalidParams, Refused(new("tool", "t", null, null, null, default, TimeSpan.FromTicks(-1), true, null)));
-        Assert.Equal(ErrorCodes.InvalidParams, Refused(new("tool", null!, null, null, null, default, TimeSpan.Zero, true, null)));
+        Assert.Equal(ErrorCodes.InvalidParams, GetRefusalCode(new("tool", "t", null, null, null, default, TimeSpan.FromTicks(-1), true, null)));
+        Assert.Equal(ErrorCodes.InvalidParams, GetRefusalCode(new("tool", null!, null, null, null, default, TimeSpan.Zero, true, null)));
     }
 
-    private static string? Refused(TrajectoryStepView step)
+    private static string? GetRefusalCode(TrajectoryStepView step)
     {
         TrajectoryMapper.FromRecord(new TrajectoryCommands.Record(Runs.TaskType, null, [step], null, 1, null), Runs.Now, out var refusal);
         return refusal?.Code;

@@ -20,7 +20,7 @@ public class TrajectoryStateTests
         .. Enumerable
             .Range(0, 120)
             .Select(i =>
-                Runs.Kept(
+                Runs.Stored(
                     author: i % 5,
                     reward: (i * 7 % 11) / 10.0,
                     input: $"goal {(i / 5) % 4}" + (i % 6 == 0 ? new string('x', 300) : ""),
@@ -28,7 +28,7 @@ public class TrajectoryStateTests
                     Runs.Call("t", $"{i % 3}")
                 )
             ),
-        .. Enumerable.Range(0, 20).Select(i => Runs.Repair(i % 4, (i * 7 % 11) / 10.0, $"goal {i % 3}", Runs.Kept(i % 5, 0))),
+        .. Enumerable.Range(0, 20).Select(i => Runs.Repair(i % 4, (i * 7 % 11) / 10.0, $"goal {i % 3}", Runs.Stored(i % 5, 0))),
     ];
 
     [Property(MaxTest = 300)]
@@ -96,10 +96,10 @@ public class TrajectoryStateTests
     public void Flooding_author_evicts_neither_local_runs_nor_runs_of_other_authors()
     {
         var self = Runs.Author(1).PeerId.ToString();
-        var own = Runs.Kept(1, 0.8, "mine");
-        var other = Runs.Kept(2, 0.75, "theirs");
+        var own = Runs.Stored(1, 0.8, "mine");
+        var other = Runs.Stored(2, 0.75, "theirs");
         var state = TrajectoryState.Empty(self, Small).Add(own).Add(other);
-        state = Enumerable.Range(0, 100).Aggregate(state, (s, i) => s.Add(Runs.Kept(3, 1.0, $"flood {i}", i)));
+        state = Enumerable.Range(0, 100).Aggregate(state, (s, i) => s.Add(Runs.Stored(3, 1.0, $"flood {i}", i)));
 
         Assert.Contains(own, state.BestFirst);
         Assert.Contains(other, state.BestFirst);
@@ -109,10 +109,10 @@ public class TrajectoryStateTests
     [Fact]
     public void Strangers_cannot_evict_runs_of_a_trusted_author()
     {
-        var proven = Runs.Kept(2, 0.75, "proven");
+        var proven = Runs.Stored(2, 0.75, "proven");
         var state = TrajectoryState.Empty("nobody", Small, author => author == proven.Author).Add(proven);
         Assert.False(state.IsFull);
-        state = Enumerable.Range(3, Small.MaxRuns).Aggregate(state, (s, author) => s.Add(Runs.Kept(author, 1.0, "best", author)));
+        state = Enumerable.Range(3, Small.MaxRuns).Aggregate(state, (s, author) => s.Add(Runs.Stored(author, 1.0, "best", author)));
         Assert.Contains(proven, state.BestFirst);
         Assert.Equal((true, Small.MaxRuns + 1), (state.IsFull, state.BestFirst.Count));
     }
@@ -120,16 +120,16 @@ public class TrajectoryStateTests
     [Fact]
     public void Common_goal_does_not_evict_a_rare_goal_of_the_same_author()
     {
-        var rare = Runs.Kept(3, 0.71, "rare goal");
-        var state = Enumerable.Range(0, 50).Aggregate(Of([rare]), (s, i) => s.Add(Runs.Kept(3, 1.0, "common goal", i)));
+        var rare = Runs.Stored(3, 0.71, "rare goal");
+        var state = Enumerable.Range(0, 50).Aggregate(Of([rare]), (s, i) => s.Add(Runs.Stored(3, 1.0, "common goal", i)));
         Assert.Contains(rare, state.BestFirst);
     }
 
     [Fact]
     public void Different_approaches_to_a_goal_are_retained_before_duplicates_of_the_best()
     {
-        var other = Runs.Kept(3, 0.71, "goal", 99, Runs.Call("t", """{"mode":"any"}"""));
-        var state = Enumerable.Range(0, 20).Aggregate(Of([other]), (s, i) => s.Add(Runs.Kept(3, 1.0, "goal", i, Runs.Call("t", """{"mode":"all"}"""))));
+        var other = Runs.Stored(3, 0.71, "goal", 99, Runs.Call("t", """{"mode":"any"}"""));
+        var state = Enumerable.Range(0, 20).Aggregate(Of([other]), (s, i) => s.Add(Runs.Stored(3, 1.0, "goal", i, Runs.Call("t", """{"mode":"all"}"""))));
         Assert.Equal(Small.MaxPerGoal, state.BestFirst.Count);
         Assert.Same(other, state.Find(other.Id));
     }
@@ -137,11 +137,11 @@ public class TrajectoryStateTests
     [Fact]
     public void Repairs_do_not_compete_with_other_runs_for_capacity()
     {
-        var failure = Runs.Kept(2, 0.0, "goal");
+        var failure = Runs.Stored(2, 0.0, "goal");
         var repair = Runs.Repair(2, 0.9, "goal", failure);
         var state = Enumerable
             .Range(0, 50)
-            .Aggregate(TrajectoryState.Empty("nobody", Small).AddRange([failure, repair]), (s, i) => s.Add(Runs.Kept(i, 1.0, $"g{i}", i)));
+            .Aggregate(TrajectoryState.Empty("nobody", Small).AddRange([failure, repair]), (s, i) => s.Add(Runs.Stored(i, 1.0, $"g{i}", i)));
         Assert.Equal(Small.MaxRuns + 2, state.BestFirst.Count);
         Assert.Same(repair, state.Find(repair.Id));
         Assert.Same(failure, state.Find(failure.Id));
@@ -150,18 +150,18 @@ public class TrajectoryStateTests
     [Fact]
     public void Failures_are_retained_regardless_of_the_number_of_successes()
     {
-        var failure = Runs.Kept(2, 0.0, "goal");
-        var state = Enumerable.Range(0, 50).Aggregate(Of([failure]), (s, i) => s.Add(Runs.Kept(i, 1.0, $"g{i}", i)));
+        var failure = Runs.Stored(2, 0.0, "goal");
+        var state = Enumerable.Range(0, 50).Aggregate(Of([failure]), (s, i) => s.Add(Runs.Stored(i, 1.0, $"g{i}", i)));
         Assert.Same(failure, state.Find(failure.Id));
     }
 
     [Fact]
     public void Retrieval_orders_by_input_similarity_then_by_reward()
     {
-        var yamux = Runs.Kept(1, 0.8, "How does yamux flow control work?");
-        var better = Runs.Kept(2, 1.0, "yamux: flow control?", 1);
-        var noise = Runs.Kept(3, 1.0, "Which cipher does noise use?", 2);
-        var failed = Runs.Kept(4, 0.1, "yamux flow control", 3);
+        var yamux = Runs.Stored(1, 0.8, "How does yamux flow control work?");
+        var better = Runs.Stored(2, 1.0, "yamux: flow control?", 1);
+        var noise = Runs.Stored(3, 1.0, "Which cipher does noise use?", 2);
+        var failed = Runs.Stored(4, 0.1, "yamux flow control", 3);
         var state = TrajectoryState.Empty("nobody", TrajectoryLimits.Default).Add(noise).Add(yamux).Add(failed).Add(better);
 
         Assert.Equal([better, failed, yamux, noise], TrajectoryRetrieval.Query(state.BestFirst, "flow control of yamux", 10));
@@ -171,8 +171,8 @@ public class TrajectoryStateTests
     [Fact]
     public void Goals_ignore_word_order_case_and_punctuation()
     {
-        Assert.Equal(Runs.Kept(1, 1, "What is the Yamux window?").Goal, Runs.Kept(2, 1, "window, yamux").Goal);
-        Assert.NotEqual(Runs.Kept(1, 1, "yamux").Goal, Runs.Kept(1, 1, "noise").Goal);
+        Assert.Equal(Runs.Stored(1, 1, "What is the Yamux window?").Goal, Runs.Stored(2, 1, "window, yamux").Goal);
+        Assert.NotEqual(Runs.Stored(1, 1, "yamux").Goal, Runs.Stored(1, 1, "noise").Goal);
     }
 
     [Fact]

@@ -105,11 +105,11 @@ public class AsyncValidatorTests
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync(new GossipSubOptions { MaxConcurrentValidations = Allowed });
         int running = 0,
-            most = 0;
+            maxRunning = 0;
         using var go = new SemaphoreSlim(0);
         b.Gossip.RegisterValidator(Topic, async (_, cancellationToken) =>
         {
-            most = Math.Max(most, Interlocked.Increment(ref running));
+            maxRunning = Math.Max(maxRunning, Interlocked.Increment(ref running));
             await go.WaitAsync(cancellationToken);
             Interlocked.Decrement(ref running);
             return Validation.Accept;
@@ -127,7 +127,7 @@ public class AsyncValidatorTests
             await GossipPeer.NextAsync(messages);
         }
 
-        Assert.Equal(Allowed, most);
+        Assert.Equal(Allowed, maxRunning);
     }
 
     [Fact]

@@ -17,11 +17,11 @@ public class GossipSubAdvisoryTests : RouterFixture
     {
         AddSubscribers(1);
         Subscribe();
-        Receive(1, Wire(new GossipRpc { Prune = [new(Topic, backoff)] }));
-        Beat(30);
+        Receive(1, RoundTrip(new GossipRpc { Prune = [new(Topic, backoff)] }));
+        Heartbeat(30);
         Assert.Empty(Router.GetMesh(Topic));
         Now += 3_602_000;
-        Beat();
+        Heartbeat();
         Assert.Single(Router.GetMesh(Topic));
     }
 
@@ -33,12 +33,12 @@ public class GossipSubAdvisoryTests : RouterFixture
         Subscribe();
         for (var i = 0; i < 100; i++)
         {
-            Receive(1, Wire(new GossipRpc { Prune = [new(Topic, ulong.MaxValue - (ulong)i), new(Topic, 0), new(Topic, 1)] }));
-            Beat(16);
+            Receive(1, RoundTrip(new GossipRpc { Prune = [new(Topic, ulong.MaxValue - (ulong)i), new(Topic, 0), new(Topic, 1)] }));
+            Heartbeat(16);
         }
 
         Now += 3_602_000;
-        Beat(16);
+        Heartbeat(16);
         Assert.Single(Router.GetMesh(Topic));
     }
 
@@ -49,7 +49,7 @@ public class GossipSubAdvisoryTests : RouterFixture
     public void GHSA_4f8r_922h_2vgv_subscriptions_are_limited_per_RPC_and_peer_and_freed_on_disconnect()
     {
         Add(1);
-        var flood = Wire(new GossipRpc { Subscriptions = [.. Enumerable.Range(0, 300_000).Select(i => new TopicSubscription(Unique + i, true))] });
+        var flood = RoundTrip(new GossipRpc { Subscriptions = [.. Enumerable.Range(0, 300_000).Select(i => new TopicSubscription(Unique + i, true))] });
         Assert.Equal(GossipSubLimits.MaxItems, flood.Subscriptions!.Count);
         Assert.True(flood.ExceedsLimits);
         for (var i = 0; i < 20; i++)
@@ -75,7 +75,7 @@ public class GossipSubAdvisoryTests : RouterFixture
     }
 
     /// <summary>Encodes and decodes the RPC, so that the decoder's limits apply.</summary>
-    private static GossipRpc Wire(GossipRpc rpc)
+    private static GossipRpc RoundTrip(GossipRpc rpc)
     {
         var frame = Assert.Single(GossipRpcCodec.EncodeControl(rpc, 64 << 20)).AsSpan();
         Hyperspace.Libp2p.Multiformats.Varint.TryRead(frame, out _, out var prefix);

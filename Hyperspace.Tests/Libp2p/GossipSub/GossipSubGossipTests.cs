@@ -12,7 +12,7 @@ public class GossipSubGossipTests : RouterFixture
         Subscribe();
         var message = GossipKeys.Message(0, Topic, 1, "x"u8);
         Publish(message);
-        var announced = Beat().Where(e => e.Control?.IHave is not null).ToList();
+        var announced = Heartbeat().Where(e => e.Control?.IHave is not null).ToList();
         Assert.Equal(Parameters.Dlazy, announced.Count);
         Assert.All(announced, e => Assert.Equal(message.Id.ToArray(), Assert.Single(Assert.Single(e.Control!.IHave!).Ids).ToArray()));
         Assert.DoesNotContain(announced, e => Router.GetMesh(Topic).Contains(e.Peer));
@@ -36,7 +36,7 @@ public class GossipSubGossipTests : RouterFixture
         Publish(message);
         for (var beat = 1; beat <= 6; beat++)
         {
-            Assert.Equal(beat <= 3, Beat().Any(e => e.Control?.IHave is not null));
+            Assert.Equal(beat <= 3, Heartbeat().Any(e => e.Control?.IHave is not null));
             var requester = Peer(beat);
             Assert.Equal(beat < 5, Do((r, e) => r.Receive(requester, new GossipRpc { IWant = [message.Id] }, Now, e)).Any(e => e.Message == message));
         }
@@ -51,7 +51,7 @@ public class GossipSubGossipTests : RouterFixture
         Assert.Equal(message, Assert.Single(Publish(message)).Message);
         for (var beat = 1; beat <= 6; beat++)
         {
-            Beat();
+            Heartbeat();
             var control = Assert.Single(Do((r, e) => r.OnStreamReopened(Peer(1), e))).Control!;
             Assert.Equal([Topic], control.Graft!);
             Assert.Equal(beat < 5 ? [message.Id.ToArray()] : [], (control.IHave ?? []).SelectMany(h => h.Ids).Select(id => id.ToArray()));
@@ -72,7 +72,7 @@ public class GossipSubGossipTests : RouterFixture
         Message(2, message);
         Assert.Empty(Receive(1, new GossipRpc { IHave = [new(Topic, [message.Id])] }));
         Now += 3000;
-        Beat();
+        Heartbeat();
         Assert.Equal(0, ScoreOf(1));
         Assert.True(ScoreOf(2) < 0);
     }

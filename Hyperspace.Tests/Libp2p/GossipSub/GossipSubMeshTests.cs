@@ -31,7 +31,7 @@ public class GossipSubMeshTests : RouterFixture
         }
 
         Assert.InRange(Router.GetMesh(Topic).Count, Parameters.Dhi + 1, Parameters.Dhi + 3);
-        var effects = Beat();
+        var effects = Heartbeat();
         Assert.Equal(Parameters.D, Router.GetMesh(Topic).Count);
         Assert.InRange(Router.GetMesh(Topic).Count(p => Enumerable.Range(18, 3).Any(i => p == Peer(i))), Parameters.Dout, 3);
         Assert.All(effects.Where(e => e.Control?.Prune is not null), e => Assert.Equal([new Prune(Topic, 60)], e.Control!.Prune));
@@ -63,12 +63,12 @@ public class GossipSubMeshTests : RouterFixture
         Assert.Empty(Router.GetMesh(Topic));
         for (var second = 0; second < 30; second++)
         {
-            Beat();
+            Heartbeat();
             Assert.Empty(Router.GetMesh(Topic));
         }
 
-        Beat();
-        Beat();
+        Heartbeat();
+        Heartbeat();
         Assert.Single(Router.GetMesh(Topic));
     }
 
@@ -79,7 +79,7 @@ public class GossipSubMeshTests : RouterFixture
         Subscribe();
         Receive(1, new GossipRpc { Prune = [new(Topic, ulong.MaxValue)] });
         Now += 3_602_000;
-        Beat();
+        Heartbeat();
         Assert.Single(Router.GetMesh(Topic));
     }
 
@@ -96,7 +96,7 @@ public class GossipSubMeshTests : RouterFixture
         Subscribe();
         Assert.Empty(Router.GetMesh(Topic));
         Now += 11_000;
-        Beat();
+        Heartbeat();
         Assert.Equal(3, Router.GetMesh(Topic).Count);
     }
 
@@ -108,7 +108,7 @@ public class GossipSubMeshTests : RouterFixture
         AddSubscribers(1, from: 2);
         Subscribe();
         Receive(1, new GossipRpc { Graft = [Topic] });
-        Beat();
+        Heartbeat();
         Assert.Equal([Peer(2)], Router.GetMesh(Topic));
         Assert.Contains(Message(2, GossipKeys.Message(9, Topic, 1)), e => e.Kind == GossipEffectKind.SendMessage && e.Peer == Peer(1));
     }
@@ -133,14 +133,14 @@ public class GossipSubMeshTests : RouterFixture
         Subscribe();
         var bad = Router.GetMesh(Topic).First();
         scores[bad] = -1;
-        Beat();
+        Heartbeat();
         Assert.DoesNotContain(bad, Router.GetMesh(Topic));
 
         var good = Enumerable.Range(1, 20).Select(Peer).Where(p => p != bad && !Router.GetMesh(Topic).Contains(p)).Take(2).ToList();
         good.ForEach(p => scores[p] = 1);
         for (var i = 0; i < 60; i++)
         {
-            Beat();
+            Heartbeat();
         }
 
         Assert.Superset(good.ToHashSet(), Router.GetMesh(Topic).ToHashSet());

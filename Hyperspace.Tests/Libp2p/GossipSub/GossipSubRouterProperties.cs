@@ -29,7 +29,7 @@ public class GossipSubRouterProperties
             now += random.Next(300);
             var peer = GossipKeys.Peer(1 + random.Next(Peers));
             var topic = Topics[random.Next(Topics.Length)];
-            PeerId? bringer = null;
+            PeerId? sender = null;
             switch (random.Next(10))
             {
                 case 0 when !connected.ContainsKey(peer):
@@ -75,7 +75,7 @@ public class GossipSubRouterProperties
                     router.Publish(GossipKeys.Message(0, topic, published++), now, effects);
                     break;
                 case 8:
-                    bringer = peer;
+                    sender = peer;
                     router.ReceiveMessage(peer, Messages[random.Next(Messages.Length)], now, effects);
                     break;
                 default:
@@ -94,7 +94,7 @@ public class GossipSubRouterProperties
                         Assert.Contains(effect.Message.Topic, joined);
                         break;
                     case GossipEffectKind.SendMessage:
-                        Assert.NotEqual(bringer, effect.Peer);
+                        Assert.NotEqual(sender, effect.Peer);
                         break;
                     case GossipEffectKind.SendControl when connected[effect.Peer] == GossipSubVersion.Floodsub:
                         Assert.True(effect.Control!.Graft is null && effect.Control.IHave is null && effect.Control.IWant is null);

@@ -16,13 +16,13 @@ public class GossipSubRouterTests : RouterFixture
         Assert.Equal(-1, score);
         Router.RemovePeer(Peer(1), Now);
         Now += 60_000;
-        Beat();
+        Heartbeat();
         Add(1);
         Assert.Equal(score, ScoreOf(1));
 
         Router.RemovePeer(Peer(1), Now);
         Now += 3_601_000;
-        Beat();
+        Heartbeat();
         Add(1);
         Assert.Equal(0, ScoreOf(1));
     }
@@ -49,13 +49,13 @@ public class GossipSubRouterTests : RouterFixture
         Message(1, message);
         for (var i = 0; i < 119; i++)
         {
-            Beat();
+            Heartbeat();
         }
 
         Assert.Empty(Message(1, message));
         for (var i = 0; i < 90; i++)
         {
-            Beat();
+            Heartbeat();
         }
 
         Assert.NotEmpty(Message(1, message));
@@ -114,12 +114,12 @@ public class GossipSubRouterTests : RouterFixture
         AddSubscribers(20);
         var first = Publish(GossipKeys.Message(0, Topic, 1)).Select(e => e.Peer).ToHashSet();
         Assert.Equal(Parameters.D, first.Count);
-        Beat();
+        Heartbeat();
         var second = Publish(GossipKeys.Message(0, Topic, 2)).Select(e => e.Peer).ToHashSet();
         Assert.Equal(first, second);
         for (var i = 0; i < 61; i++)
         {
-            Beat();
+            Heartbeat();
         }
 
         Assert.Empty(Router.GetFanout(Topic));

@@ -197,17 +197,17 @@ public class GossipSubServiceTests
     public async Task Malformed_RPC_resets_the_stream_and_lowers_the_score_but_keeps_the_connection(string hex)
     {
         await using var a = await GossipPeer.StartAsync();
-        await using var rude = await TestSwitch.StartAsync();
-        await rude.Switch.DialAsync(a.Network.Address);
-        await using (var stream = await rude.Switch.OpenStreamAsync(a.PeerId, ["/meshsub/1.1.0"]))
+        await using var attacker = await TestSwitch.StartAsync();
+        await attacker.Switch.DialAsync(a.Network.Address);
+        await using (var stream = await attacker.Switch.OpenStreamAsync(a.PeerId, ["/meshsub/1.1.0"]))
         {
             await stream.WriteAsync(Convert.FromHexString(hex));
             await Assert.ThrowsAnyAsync<IOException>(async () => await stream.ReadAsync(new byte[1]));
         }
 
         await Eventually.TrueAsync(() => a.Gossip.Counters.Rejected == 1, what: "the malformed RPC is counted as rejected");
-        Assert.Contains(rude.PeerId, a.Network.Switch.ConnectedPeers);
-        Assert.True(a.Gossip.GetScore(rude.PeerId) < 0);
+        Assert.Contains(attacker.PeerId, a.Network.Switch.ConnectedPeers);
+        Assert.True(a.Gossip.GetScore(attacker.PeerId) < 0);
     }
 
     [Fact]

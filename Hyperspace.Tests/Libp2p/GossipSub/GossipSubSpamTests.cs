@@ -37,7 +37,7 @@ public class GossipSubSpamTests : RouterFixture
         Assert.Empty(Message(1, GossipKeys.Message(5, Topic, 1)));
         for (var i = 0; i < 5; i++)
         {
-            Beat();
+            Heartbeat();
         }
 
         Assert.Equal(0, ScoreOf(1));
@@ -62,9 +62,9 @@ public class GossipSubSpamTests : RouterFixture
         List<ReadOnlyMemory<byte>> Ids(int count) => [.. Enumerable.Range(0, count).Select(_ => (ReadOnlyMemory<byte>)BitConverter.GetBytes(number++))];
 
         Assert.Equal(5000, Ask(4000) + Ask(4000) + Ask(4000));
-        Beat();
+        Heartbeat();
         Assert.Equal(10, Enumerable.Range(0, 30).Sum(_ => Ask(1)));
-        Beat();
+        Heartbeat();
         Assert.Equal(1, Ask(1));
     }
 
@@ -79,7 +79,7 @@ public class GossipSubSpamTests : RouterFixture
         }
 
         Now += 3000;
-        Beat();
+        Heartbeat();
         Assert.True(ScoreOf(1) < Parameters.Score.GossipThreshold);
         Assert.Empty(Receive(1, new GossipRpc { IHave = [new(Topic, [new byte[] { 99 }])] }));
     }
@@ -116,7 +116,7 @@ public class GossipSubSpamTests : RouterFixture
         Assert.True(ScoreOf(1) < Parameters.Score.GraylistThreshold);
         // The tenth and later messages were dropped without validation.
         Assert.Equal((9, 0), (Router.Rejected, ScoreOf(2)));
-        Beat();
+        Heartbeat();
         Assert.Equal([Peer(2)], Router.GetMesh(Topic));
     }
 
@@ -149,7 +149,7 @@ public class GossipSubSpamTests : RouterFixture
 
         // The message is still forwarded, because its IDONTWANT arrived after the limit was reached.
         Assert.Contains(Message(2, last), e => e.Kind == GossipEffectKind.SendMessage && e.Peer == Peer(1));
-        Beat();
+        Heartbeat();
         var next = GossipKeys.Message(9, Topic, 2, "x"u8);
         Receive(1, new GossipRpc { IDontWant = [next.Id] });
         Assert.DoesNotContain(Message(2, next), e => e.Kind == GossipEffectKind.SendMessage);

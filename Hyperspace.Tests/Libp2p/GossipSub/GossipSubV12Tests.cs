@@ -10,7 +10,7 @@ public class GossipSubV12Tests : RouterFixture
     [Theory]
     [InlineData(Large - 1, false)]
     [InlineData(Large, true)]
-    public void Large_message_triggers_an_immediate_IDONTWANT_to_the_mesh_except_sender_and_author(int size, bool told)
+    public void Large_message_triggers_an_immediate_IDONTWANT_to_the_mesh_except_sender_and_author(int size, bool isSent)
     {
         Use(Parameters, topic => topic == Topic);
         AddSubscribers(4, version: GossipSubVersion.V12);
@@ -21,12 +21,12 @@ public class GossipSubV12Tests : RouterFixture
 
         // Validation has not completed yet.
         Assert.Single(effects, e => e.Kind == GossipEffectKind.Validate);
-        var refusals = effects.Where(e => e.Control?.IDontWant is not null).ToList();
+        var dontWants = effects.Where(e => e.Control?.IDontWant is not null).ToList();
         Assert.Equal(
-            told ? [Peer(3), Peer(4)] : [],
-            refusals.Select(e => e.Peer).Order(Comparer<Hyperspace.Libp2p.PeerId>.Create((a, b) => Number(a) - Number(b)))
+            isSent ? [Peer(3), Peer(4)] : [],
+            dontWants.Select(e => e.Peer).Order(Comparer<Hyperspace.Libp2p.PeerId>.Create((a, b) => Number(a) - Number(b)))
         );
-        Assert.All(refusals, e => Assert.Equal(message.Id.ToArray(), Assert.Single(e.Control!.IDontWant!).ToArray()));
+        Assert.All(dontWants, e => Assert.Equal(message.Id.ToArray(), Assert.Single(e.Control!.IDontWant!).ToArray()));
         Assert.DoesNotContain(Message(3, message), e => e.Control?.IDontWant is not null);
     }
 
@@ -62,9 +62,9 @@ public class GossipSubV12Tests : RouterFixture
         Subscribe();
         var messages = Enumerable.Range(0, 2).Select(i => GossipKeys.Message(9, Topic, (ulong)i)).ToArray();
         Receive(1, new GossipRpc { IDontWant = [.. messages.Select(m => m.Id)] });
-        Beat(2);
+        Heartbeat(2);
         Assert.DoesNotContain(Message(2, messages[0]), e => e.Kind == GossipEffectKind.SendMessage);
-        Beat();
+        Heartbeat();
         Assert.Contains(Message(2, messages[1]), e => e.Kind == GossipEffectKind.SendMessage && e.Peer == Peer(1));
     }
 

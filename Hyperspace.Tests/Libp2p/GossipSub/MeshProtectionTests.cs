@@ -15,8 +15,8 @@ public class MeshProtectionTests
         using var subscription = ours.Subscribe("news", _ => { });
         var other = theirs.Subscribe("news", _ => { });
         await here.DialAsync(there.ListenAddresses[0].WithPeer(there.LocalPeer));
-        await Eventually.TrueAsync(() => here.Needed.GetValueOrDefault(there.LocalPeer));
+        await Eventually.TrueAsync(() => here.ProtectedPeers.GetValueOrDefault(there.LocalPeer));
         other.Dispose();
-        await Eventually.TrueAsync(() => !here.Needed.GetValueOrDefault(there.LocalPeer));
+        await Eventually.TrueAsync(() => !here.ProtectedPeers.GetValueOrDefault(there.LocalPeer));
     }
 }

@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Libp2p.GossipSub;
 public class PeerScoreTests
 {
     private const string Topic = "t";
-    private static readonly TopicScoreParameters Nothing = new()
+    private static readonly TopicScoreParameters ZeroWeights = new()
     {
         TopicWeight = 1,
         TimeInMeshWeight = 0,
@@ -22,7 +22,7 @@ public class PeerScoreTests
     [Fact]
     public void P1_time_in_mesh_accrues_in_quanta_up_to_the_cap_and_resets_on_prune()
     {
-        var (score, peer) = Start(Nothing with { TimeInMeshWeight = 0.5, TimeInMeshQuantum = TimeSpan.FromSeconds(1), TimeInMeshCap = 5 });
+        var (score, peer) = Start(ZeroWeights with { TimeInMeshWeight = 0.5, TimeInMeshQuantum = TimeSpan.FromSeconds(1), TimeInMeshCap = 5 });
         score.OnGraft(peer, Topic, _now);
         Beat(score, 3);
         Assert.Equal(1.5, peer.Value);
@@ -35,7 +35,7 @@ public class PeerScoreTests
     [Fact]
     public void P2_first_deliveries_raise_the_score_up_to_the_cap()
     {
-        var (score, peer) = Start(Nothing with { FirstDeliveriesWeight = 2, FirstDeliveriesCap = 3, FirstDeliveriesDecay = 0.5 });
+        var (score, peer) = Start(ZeroWeights with { FirstDeliveriesWeight = 2, FirstDeliveriesCap = 3, FirstDeliveriesDecay = 0.5 });
         for (var i = 0; i < 5; i++)
         {
             Accept(score, peer, i);
@@ -50,7 +50,7 @@ public class PeerScoreTests
     public void P3_mesh_delivery_deficit_is_squared_after_the_activation_time()
     {
         var (score, peer) = Start(
-            Nothing with
+            ZeroWeights with
             {
                 MeshDeliveriesWeight = -1,
                 MeshDeliveriesThreshold = 4,
@@ -75,7 +75,7 @@ public class PeerScoreTests
     [Fact]
     public void P3_duplicate_counts_once_per_peer_during_validation_or_within_the_delivery_window()
     {
-        var weights = Nothing with { MeshDeliveriesWeight = -1, MeshDeliveriesDecay = 1, MeshDeliveriesWindow = TimeSpan.FromMilliseconds(10) };
+        var weights = ZeroWeights with { MeshDeliveriesWeight = -1, MeshDeliveriesDecay = 1, MeshDeliveriesWindow = TimeSpan.FromMilliseconds(10) };
         var score = new PeerScore(Of(weights));
         var peers = Enumerable.Range(1, 4).Select(i => score.Connect(GossipKeys.Peer(i), null)).ToArray();
         Array.ForEach(peers, p => score.OnGraft(p, Topic, _now));
@@ -94,7 +94,7 @@ public class PeerScoreTests
     public void P3b_deficit_persists_after_a_prune_and_decays()
     {
         var (score, peer) = Start(
-            Nothing with
+            ZeroWeights with
             {
                 MeshFailureWeight = -1,
                 MeshFailureDecay = 0.5,
@@ -130,7 +130,7 @@ public class PeerScoreTests
     [Fact]
     public void Ignored_message_does_not_affect_the_score()
     {
-        var (score, peer) = Start(Nothing with { FirstDeliveriesWeight = 1, InvalidMessagesWeight = -1 });
+        var (score, peer) = Start(ZeroWeights with { FirstDeliveriesWeight = 1, InvalidMessagesWeight = -1 });
         score.OnValidationStarted(peer, Key(1));
         score.OnIgnored(Key(1));
         score.OnDuplicate(peer, Topic, Key(1), _now);
@@ -140,11 +140,11 @@ public class PeerScoreTests
     [Fact]
     public void P5_application_score_is_refreshed_at_each_decay()
     {
-        var opinion = 2.0;
-        var score = new PeerScore(new PeerScoreParameters { AppSpecificScore = _ => opinion });
+        var appScore = 2.0;
+        var score = new PeerScore(new PeerScoreParameters { AppSpecificScore = _ => appScore });
         var peer = score.Connect(GossipKeys.Peer(1), null);
         Assert.Equal(20, peer.Value);
-        opinion = -1;
+        appScore = -1;
         Beat(score, 1);
         Assert.Equal(-10, peer.Value);
     }
@@ -208,7 +208,7 @@ public class PeerScoreTests
         var parameters = new PeerScoreParameters
         {
             TopicScoreCap = 10,
-            DefaultTopic = Nothing with { FirstDeliveriesWeight = 100, InvalidMessagesWeight = -100 },
+            DefaultTopic = ZeroWeights with { FirstDeliveriesWeight = 100, InvalidMessagesWeight = -100 },
         };
         var score = new PeerScore(parameters);
         var peer = score.Connect(GossipKeys.Peer(1), null);
@@ -224,7 +224,7 @@ public class PeerScoreTests
     [Fact]
     public void Penalties_are_retained_after_a_disconnect_and_rewards_are_not()
     {
-        var (score, peer) = Start(Nothing with { FirstDeliveriesWeight = 1, InvalidMessagesWeight = -1 });
+        var (score, peer) = Start(ZeroWeights with { FirstDeliveriesWeight = 1, InvalidMessagesWeight = -1 });
         Accept(score, peer, 1);
         Accept(score, peer, 2);
         score.OnInvalidMessage(peer, Topic);

@@ -48,7 +48,7 @@ public abstract class RouterFixture
 
     private protected double ScoreOf(int peer) => Router.GetScore(Peer(peer));
 
-    private protected List<GossipEffect> Beat(int times = 1)
+    private protected List<GossipEffect> Heartbeat(int times = 1)
     {
         List<GossipEffect> effects = [];
         for (var i = 0; i < times; i++)

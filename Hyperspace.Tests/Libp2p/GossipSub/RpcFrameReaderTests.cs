@@ -21,7 +21,7 @@ public class RpcFrameReaderTests
                 return frame;
             })
             .ToList();
-        using var reader = new RpcFrameReader(new Pieces([.. frames.SelectMany(Framed)], random), 1 << 20);
+        using var reader = new RpcFrameReader(new ChunkedStream([.. frames.SelectMany(Framed)], random), 1 << 20);
         foreach (var frame in frames)
         {
             Assert.Equal(frame, Read(reader)!.Value.ToArray());
@@ -33,7 +33,7 @@ public class RpcFrameReaderTests
     [Fact]
     public void Frame_over_the_limit_is_rejected_at_its_length_prefix()
     {
-        using var reader = new RpcFrameReader(new Pieces(Framed(new byte[1001])[..2], new Random(1)), 1000);
+        using var reader = new RpcFrameReader(new ChunkedStream(Framed(new byte[1001])[..2], new Random(1)), 1000);
         Assert.Throws<InvalidDataException>(() => Read(reader));
     }
 
@@ -42,7 +42,7 @@ public class RpcFrameReaderTests
     {
         var prefix = new byte[10];
         var length = Varint.Write(prefix, (4UL << 20) - 1);
-        using var reader = new RpcFrameReader(new Pieces([.. prefix[..length], 1, 2, 3], new Random(1)), 4 << 20);
+        using var reader = new RpcFrameReader(new ChunkedStream([.. prefix[..length], 1, 2, 3], new Random(1)), 4 << 20);
         var before = GC.GetAllocatedBytesForCurrentThread();
         Assert.Throws<InvalidDataException>(() => Read(reader));
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1 << 20);
@@ -63,7 +63,7 @@ public class RpcFrameReaderTests
     }
 
     /// <summary>A stream that returns its bytes in chunks of random size.</summary>
-    private sealed class Pieces(byte[] bytes, Random random) : IPeerStream
+    private sealed class ChunkedStream(byte[] bytes, Random random) : IPeerStream
     {
         private int _position;
 

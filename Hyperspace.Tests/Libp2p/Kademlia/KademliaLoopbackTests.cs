@@ -26,7 +26,7 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
     public async Task Every_peer_in_a_chain_of_ten_finds_providers_records_and_peers()
     {
         await ChainAsync(10);
-        var key = Peers.Multihash("hyperspace/cap/search");
+        var key = DhtTestPeers.Multihash("hyperspace/cap/search");
 
         // Each peer connected to only one or two neighbors, but announcements reach the other peers through lookups.
         Assert.Equal(9, await _peers[0].Dht.ProvideAsync(key));
@@ -73,10 +73,10 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
         await ChainAsync(2);
         var watch = Stopwatch.StartNew();
         Assert.Null(await GetAsync(_peers[0].Dht, "/t/none"));
-        Assert.Empty(await ProvidersAsync(_peers[0].Dht, Peers.Multihash("none"), 5));
-        Assert.Null(await _peers[0].Dht.FindPeerAsync(Peers.Number(77)));
-        Assert.Equal(1, await _peers[0].Dht.ProvideAsync(Peers.Multihash("x")));
-        Assert.Equal([_peers[0].Switch.PeerId], (await ProvidersAsync(_peers[1].Dht, Peers.Multihash("x"), 5)).Select(p => p.Peer));
+        Assert.Empty(await ProvidersAsync(_peers[0].Dht, DhtTestPeers.Multihash("none"), 5));
+        Assert.Null(await _peers[0].Dht.FindPeerAsync(DhtTestPeers.Number(77)));
+        Assert.Equal(1, await _peers[0].Dht.ProvideAsync(DhtTestPeers.Multihash("x")));
+        Assert.Equal([_peers[0].Switch.PeerId], (await ProvidersAsync(_peers[1].Dht, DhtTestPeers.Multihash("x"), 5)).Select(p => p.Peer));
         Assert.True(watch.Elapsed < TimeSpan.FromSeconds(5), $"The lookups took {watch.Elapsed}.");
     }
 

@@ -73,7 +73,7 @@ public class KademliaQueryTests
         foreach (var node in net.Nodes.Skip(1))
         {
             // Each response lists 30 nonexistent peers, 10 more than the limit.
-            node.FakeResponder = _ => [.. Enumerable.Range(0, 30).Select(_ => Peers.Number(1000 + (invented++ % 600)))];
+            node.FakeResponder = _ => [.. Enumerable.Range(0, 30).Select(_ => DhtTestPeers.Number(1000 + (invented++ % 600)))];
         }
 
         var start = net.Time.Now;
@@ -93,10 +93,10 @@ public class KademliaQueryTests
     [InlineData(2, true)]
     public void Poisoned_closer_peers_on_one_path_do_not_end_another_path(int paths, bool reached)
     {
-        var now = Peers.Start;
-        var byDistance = Enumerable.Range(1, 300).Select(Peers.Number).OrderBy(p => DhtKey.From(p).DistanceTo(default)).ToList();
+        var now = DhtTestPeers.Start;
+        var byDistance = Enumerable.Range(1, 300).Select(DhtTestPeers.Number).OrderBy(p => DhtKey.From(p).DistanceTo(default)).ToList();
         var (colluders, holder, poisoner, honest) = (byDistance.Take(30).ToList(), byDistance[100], byDistance[150], byDistance[200]);
-        var query = new KademliaQuery(default, Peers.Number(0), Limits with { DisjointPaths = paths }, now);
+        var query = new KademliaQuery(default, DhtTestPeers.Number(0), Limits with { DisjointPaths = paths }, now);
         var open = new Queue<PeerId>();
         var asked = new HashSet<PeerId>();
         Perform(query.Start([poisoner, honest], now));
@@ -125,11 +125,11 @@ public class KademliaQueryTests
     [Fact]
     public void Only_the_first_K_peers_of_a_response_are_used()
     {
-        var now = Peers.Start;
-        var query = new KademliaQuery(default, Peers.Number(0), Limits with { Alpha = 100, MaxPeers = 600, MaxRequests = 600 }, now);
-        query.Start([Peers.Number(1)], now);
-        var named = Enumerable.Range(2, 500).Select(Peers.Number).ToList();
-        var asked = query.Handle(new QueryEvent.Responded(Peers.Number(1), named), now).OfType<QueryEffect.SendRequest>().Select(a => a.Peer);
+        var now = DhtTestPeers.Start;
+        var query = new KademliaQuery(default, DhtTestPeers.Number(0), Limits with { Alpha = 100, MaxPeers = 600, MaxRequests = 600 }, now);
+        query.Start([DhtTestPeers.Number(1)], now);
+        var named = Enumerable.Range(2, 500).Select(DhtTestPeers.Number).ToList();
+        var asked = query.Handle(new QueryEvent.Responded(DhtTestPeers.Number(1), named), now).OfType<QueryEffect.SendRequest>().Select(a => a.Peer);
         Assert.Subset(named.Take(Limits.K).ToHashSet(), asked.ToHashSet());
     }
 
@@ -139,8 +139,8 @@ public class KademliaQueryTests
         Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
         {
             var random = new Random(seed);
-            var now = Peers.Start;
-            var self = Peers.Number(0);
+            var now = DhtTestPeers.Start;
+            var self = DhtTestPeers.Number(0);
             var target = DhtKey.From(BitConverter.GetBytes(seed));
             var limits = Limits with { DisjointPaths = random.Next(1, 6) };
             var query = new KademliaQuery(target, self, limits, now);
@@ -158,7 +158,7 @@ public class KademliaQueryTests
                 {
                     0 => new QueryEvent.Failed(peer),
                     1 => new QueryEvent.Tick(),
-                    2 => new QueryEvent.Responded(Peers.Number(random.Next(300)), Some(random)),
+                    2 => new QueryEvent.Responded(DhtTestPeers.Number(random.Next(300)), Some(random)),
                     _ => new QueryEvent.Responded(peer, Some(random)),
                 };
                 if (e is QueryEvent.Responded(var from, _) && open.Remove(from))
@@ -210,11 +210,11 @@ public class KademliaQueryTests
         Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
         {
             var random = new Random(seed);
-            var now = Peers.Start;
+            var now = DhtTestPeers.Start;
             const int Paths = 3;
             var target = DhtKey.From(BitConverter.GetBytes(seed));
-            var query = new KademliaQuery(target, Peers.Number(0), Limits with { DisjointPaths = Paths, Alpha = 4 }, now);
-            var seeds = Enumerable.Range(1, 9).Select(Peers.Number).OrderBy(p => DhtKey.From(p).DistanceTo(target)).ToList();
+            var query = new KademliaQuery(target, DhtTestPeers.Number(0), Limits with { DisjointPaths = Paths, Alpha = 4 }, now);
+            var seeds = Enumerable.Range(1, 9).Select(DhtTestPeers.Number).OrderBy(p => DhtKey.From(p).DistanceTo(target)).ToList();
             var pathOf = seeds.Select((p, i) => (Peer: p, Path: i % Paths)).ToDictionary(p => p.Peer, p => p.Path);
             var open = new List<PeerId>();
             var asked = new int[Paths];
@@ -227,7 +227,7 @@ public class KademliaQueryTests
                 open.Remove(peer);
 
                 // On every path, a peer returns only peers from that path's own set.
-                var named = Enumerable.Range(0, 5).Select(_ => Peers.Number(10 + (random.Next(60) * Paths) + pathOf[peer])).ToList();
+                var named = Enumerable.Range(0, 5).Select(_ => DhtTestPeers.Number(10 + (random.Next(60) * Paths) + pathOf[peer])).ToList();
                 named.ForEach(p => pathOf.TryAdd(p, (NumberOf(p) - 10) % Paths));
                 ended = Perform(query.Handle(new QueryEvent.Responded(peer, named), now));
             }
@@ -250,9 +250,9 @@ public class KademliaQueryTests
     [Fact]
     public void Unresponsive_peers_and_the_query_time_out_independently()
     {
-        var now = Peers.Start;
-        var query = new KademliaQuery(default, Peers.Number(0), Limits with { QueryTimeout = TimeSpan.FromSeconds(15) }, now);
-        Assert.Equal(3, query.Start(Enumerable.Range(1, 9).Select(Peers.Number), now).OfType<QueryEffect.SendRequest>().Count());
+        var now = DhtTestPeers.Start;
+        var query = new KademliaQuery(default, DhtTestPeers.Number(0), Limits with { QueryTimeout = TimeSpan.FromSeconds(15) }, now);
+        Assert.Equal(3, query.Start(Enumerable.Range(1, 9).Select(DhtTestPeers.Number), now).OfType<QueryEffect.SendRequest>().Count());
         Assert.Equal(now.AddSeconds(10), query.NextTick);
         Assert.Empty(query.Handle(new QueryEvent.Tick(), now.AddSeconds(9)));
         var effects = query.Handle(new QueryEvent.Tick(), now.AddSeconds(10));
@@ -264,11 +264,11 @@ public class KademliaQueryTests
     [Fact]
     public void Query_without_peers_finishes_immediately()
     {
-        var query = new KademliaQuery(default, Peers.Number(0), Limits, Peers.Start);
-        Assert.Equal(QueryEndReason.Converged, Assert.IsType<QueryEffect.Finished>(Assert.Single(query.Start([Peers.Number(0)], Peers.Start))).Reason);
+        var query = new KademliaQuery(default, DhtTestPeers.Number(0), Limits, DhtTestPeers.Start);
+        Assert.Equal(QueryEndReason.Converged, Assert.IsType<QueryEffect.Finished>(Assert.Single(query.Start([DhtTestPeers.Number(0)], DhtTestPeers.Start))).Reason);
     }
 
-    private static List<PeerId> Some(Random random) => [.. Enumerable.Range(0, random.Next(0, 9)).Select(_ => Peers.Number(random.Next(300)))];
+    private static List<PeerId> Some(Random random) => [.. Enumerable.Range(0, random.Next(0, 9)).Select(_ => DhtTestPeers.Number(random.Next(300)))];
 
     private static byte[] RandomKey(Random random)
     {
@@ -277,5 +277,5 @@ public class KademliaQueryTests
         return key;
     }
 
-    private static int NumberOf(PeerId peer) => Enumerable.Range(0, 400).First(n => Peers.Number(n) == peer);
+    private static int NumberOf(PeerId peer) => Enumerable.Range(0, 400).First(n => DhtTestPeers.Number(n) == peer);
 }

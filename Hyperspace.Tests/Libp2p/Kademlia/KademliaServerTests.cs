@@ -11,9 +11,9 @@ namespace Hyperspace.Tests.Libp2p.Kademlia;
 
 public class KademliaServerTests
 {
-    private static readonly PeerId Self = Peers.Number(0);
-    private static readonly PeerId Sender = Peers.Number(1);
-    private static readonly DateTimeOffset Now = Peers.Start;
+    private static readonly PeerId Self = DhtTestPeers.Number(0);
+    private static readonly PeerId Sender = DhtTestPeers.Number(1);
+    private static readonly DateTimeOffset Now = DhtTestPeers.Start;
     private readonly KademliaServer _server = new(
         Self,
         new KademliaOptions
@@ -23,14 +23,14 @@ public class KademliaServerTests
             RequestsPerMinutePerPeer = 20_000,
             WritesPerMinutePerPeer = 20_000,
         },
-        Peers.AddressOf
+        DhtTestPeers.AddressOf
     );
 
     public KademliaServerTests()
     {
         for (var i = 1; i < 60; i++)
         {
-            _server.Table = _server.Table.MarkSeen(Peers.Number(i), null, Now).Table;
+            _server.Table = _server.Table.MarkSeen(DhtTestPeers.Number(i), null, Now).Table;
         }
     }
 
@@ -41,7 +41,7 @@ public class KademliaServerTests
         var named = KademliaMessages.FromWire(reply.CloserPeers, 100, 8);
         Assert.Equal(20, named.Count);
         Assert.Equal(_server.Table.GetClosest(DhtKey.From([1, 2, 3]), 21).Where(p => p != Sender).Take(20), named.Select(p => p.Peer));
-        Assert.All(named, p => Assert.Equal(Peers.AddressOf(p.Peer), p.Addresses));
+        Assert.All(named, p => Assert.Equal(DhtTestPeers.AddressOf(p.Peer), p.Addresses));
     }
 
     [Fact]
@@ -49,7 +49,7 @@ public class KademliaServerTests
     {
         var reply = _server.Handle(KademliaMessages.FindNode(Self.Bytes.Span), Sender, Now).Reply!;
         Assert.Equal(Self.Bytes.ToArray(), reply.CloserPeers[0].Id.ToByteArray());
-        var client = Peers.Number(500);
+        var client = DhtTestPeers.Number(500);
         reply = _server.Handle(KademliaMessages.FindNode(client.Bytes.Span), Sender, Now).Reply!;
         Assert.Equal(client.Bytes.ToArray(), reply.CloserPeers[0].Id.ToByteArray());
     }
@@ -105,20 +105,20 @@ public class KademliaServerTests
     [Fact]
     public void Provider_is_stored_only_if_it_is_the_sender_and_has_an_address()
     {
-        var key = Peers.Multihash("x");
-        Announce(Peers.Number(2), 1);
+        var key = DhtTestPeers.Multihash("x");
+        Announce(DhtTestPeers.Number(2), 1);
         Announce(Sender, 0);
         Assert.Empty(_server.GetKnownProviders(key, Now));
         Announce(Sender, 1);
-        var reply = _server.Handle(KademliaMessages.GetProviders(key), Peers.Number(3), Now).Reply!;
+        var reply = _server.Handle(KademliaMessages.GetProviders(key), DhtTestPeers.Number(3), Now).Reply!;
         Assert.Equal(Sender.Bytes.ToArray(), Assert.Single(reply.ProviderPeers).Id.ToByteArray());
         _server.SetProvided(key, true);
         Assert.Equal([Self, Sender], _server.GetKnownProviders(key, Now).Select(p => p.Peer));
-        Assert.NotNull(_server.Handle(KademliaMessages.AddProvider("short"u8, new(Sender, Peers.AddressOf(Sender))), Sender, Now).Refusal);
+        Assert.NotNull(_server.Handle(KademliaMessages.AddProvider("short"u8, new(Sender, DhtTestPeers.AddressOf(Sender))), Sender, Now).Refusal);
 
         void Announce(PeerId provider, int addresses)
         {
-            var message = KademliaMessages.AddProvider(key, new(provider, [.. Peers.AddressOf(provider).Take(addresses)]));
+            var message = KademliaMessages.AddProvider(key, new(provider, [.. DhtTestPeers.AddressOf(provider).Take(addresses)]));
             Assert.Equal(ServerReply.None, _server.Handle(message, Sender, Now));
         }
     }
@@ -145,11 +145,11 @@ public class KademliaServerTests
     [InlineData(1, true)]
     [InlineData(512, true)]
     [InlineData(513, false)]
-    public void Key_size_out_of_range_is_rejected_for_every_query_type(int size, bool taken)
+    public void Key_size_out_of_range_is_rejected_for_every_query_type(int size, bool accepted)
     {
         foreach (var type in (MessageType[])[MessageType.FindNode, MessageType.GetValue, MessageType.GetProviders])
         {
-            Assert.Equal(taken, _server.Handle(new Message { Type = type, Key = ByteString.CopyFrom(new byte[size]) }, Sender, Now).Refusal is null);
+            Assert.Equal(accepted, _server.Handle(new Message { Type = type, Key = ByteString.CopyFrom(new byte[size]) }, Sender, Now).Refusal is null);
         }
     }
 
@@ -164,29 +164,29 @@ public class KademliaServerTests
                 RequestsPerMinutePerPeer = 100,
                 WritesPerMinutePerPeer = 10,
             },
-            Peers.AddressOf
+            DhtTestPeers.AddressOf
         );
-        var taken = Enumerable
+        var accepted = Enumerable
             .Range(0, 50)
             .Count(i => server.Handle(KademliaMessages.PutValue(Encoding.UTF8.GetBytes($"/t/{i}"), "+1"u8, Now), Sender, Now).Refusal is null);
-        Assert.Equal(10, taken);
+        Assert.Equal(10, accepted);
         Assert.Equal(10, server.Records.Count);
         Assert.Equal(50, Enumerable.Range(0, 100).Count(_ => server.Handle(KademliaMessages.Ping(), Sender, Now).Refusal is null));
-        Assert.Null(server.Handle(KademliaMessages.Ping(), Peers.Number(2), Now).Refusal);
+        Assert.Null(server.Handle(KademliaMessages.Ping(), DhtTestPeers.Number(2), Now).Refusal);
         Assert.Null(server.Handle(KademliaMessages.PutValue("/t/later"u8, "+1"u8, Now), Sender, Now.AddMinutes(1)).Refusal);
     }
 
     [Fact]
     public void Record_that_no_longer_validates_is_removed_and_not_returned()
     {
-        var fickle = new FickleValidator();
+        var validator = new ToggleValidator();
         var server = new KademliaServer(
             Self,
-            new KademliaOptions { Validators = new Dictionary<string, IRecordValidator> { ["t"] = fickle } },
-            Peers.AddressOf
+            new KademliaOptions { Validators = new Dictionary<string, IRecordValidator> { ["t"] = validator } },
+            DhtTestPeers.AddressOf
         );
         Assert.NotNull(server.Handle(KademliaMessages.PutValue("/t/a"u8, "v"u8, Now), Sender, Now).Reply);
-        fickle.Takes = false;
+        validator.IsAccepting = false;
         Assert.Null(server.Handle(KademliaMessages.GetValue("/t/a"u8), Sender, Now).Reply!.Record);
         Assert.Equal(0, server.Records.Count);
     }
@@ -194,11 +194,11 @@ public class KademliaServerTests
     [Fact]
     public void Response_with_long_provider_addresses_stays_within_the_message_size_limit()
     {
-        var key = Peers.Multihash("x");
+        var key = DhtTestPeers.Multihash("x");
         var options = new KademliaOptions();
         for (var i = 100; i < 164; i++)
         {
-            var provider = Peers.Number(i);
+            var provider = DhtTestPeers.Number(i);
             var addresses = Enumerable.Range(0, 8).Select(n => Multiaddr.Parse($"/dns4/{n}{new string('a', 1000)}/tcp/1"));
             Assert.Null(_server.Handle(KademliaMessages.AddProvider(key, new(provider, [.. addresses])), provider, Now).Refusal);
         }
@@ -213,7 +213,7 @@ public class KademliaServerTests
     {
         var peers = Enumerable
             .Range(0, 400)
-            .Select(i => new PeerAddresses(Peers.Number(i), [.. Enumerable.Repeat(Peers.AddressOf(Peers.Number(i))[0], 20)]))
+            .Select(i => new PeerAddresses(DhtTestPeers.Number(i), [.. Enumerable.Repeat(DhtTestPeers.AddressOf(DhtTestPeers.Number(i))[0], 20)]))
             .ToList();
         var bytes = RoutingTableSnapshot.Encode(peers);
         var read = RoutingTableSnapshot.Decode(bytes);
@@ -225,7 +225,7 @@ public class KademliaServerTests
         var large = Enumerable
             .Range(0, 256)
             .Select(i => new PeerAddresses(
-                Peers.Number(i),
+                DhtTestPeers.Number(i),
                 [.. Enumerable.Range(0, 8).Select(n => Multiaddr.Parse($"/dns4/{n}{new string('a', 1000)}/tcp/1"))]
             ));
         Assert.InRange(RoutingTableSnapshot.Encode(large).Length, RoutingTableSnapshot.MaxBytes / 2, RoutingTableSnapshot.MaxBytes);
@@ -240,14 +240,14 @@ public class KademliaServerTests
         var message = new Message();
         message.CloserPeers.Add(new Peer { Id = ByteString.CopyFrom(1, 2, 3) });
         var good = KademliaMessages.ToWire(
-            new(Peers.Number(7), [.. Peers.AddressOf(Peers.Number(7)), Peers.AddressOf(Peers.Number(7))[0].WithPeer(Peers.Number(8))])
+            new(DhtTestPeers.Number(7), [.. DhtTestPeers.AddressOf(DhtTestPeers.Number(7)), DhtTestPeers.AddressOf(DhtTestPeers.Number(7))[0].WithPeer(DhtTestPeers.Number(8))])
         );
         good.Addrs.Insert(0, ByteString.CopyFrom(0xff, 0xff));
         message.CloserPeers.Add(good);
         message.CloserPeers.Add(good);
         var peer = Assert.Single(KademliaMessages.FromWire(message.CloserPeers, 20, 8));
-        Assert.Equal(Peers.Number(7), peer.Peer);
-        Assert.Equal(Peers.AddressOf(Peers.Number(7)), peer.Addresses);
+        Assert.Equal(DhtTestPeers.Number(7), peer.Peer);
+        Assert.Equal(DhtTestPeers.AddressOf(DhtTestPeers.Number(7)), peer.Addresses);
     }
 
     [Fact]
@@ -259,8 +259,8 @@ public class KademliaServerTests
             KademliaMessages.PutValue("/t/a"u8, "+1"u8, Now),
             KademliaMessages.GetValue("/t/a"u8),
             KademliaMessages.FindNode(Self.Bytes.Span),
-            KademliaMessages.GetProviders(Peers.Multihash("x")),
-            KademliaMessages.AddProvider(Peers.Multihash("x"), new(Sender, Peers.AddressOf(Sender))),
+            KademliaMessages.GetProviders(DhtTestPeers.Multihash("x")),
+            KademliaMessages.AddProvider(DhtTestPeers.Multihash("x"), new(Sender, DhtTestPeers.AddressOf(Sender))),
             KademliaMessages.Ping(),
         };
         var (parsed, refused) = (0, 0);
@@ -289,11 +289,11 @@ public class KademliaServerTests
         Assert.True(parsed > 500 && refused > 50);
     }
 
-    private sealed class FickleValidator : IRecordValidator
+    private sealed class ToggleValidator : IRecordValidator
     {
-        public bool Takes { get; set; } = true;
+        public bool IsAccepting { get; set; } = true;
 
-        public bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Takes;
+        public bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => IsAccepting;
 
         public int Select(ReadOnlySpan<byte> key, IReadOnlyList<ReadOnlyMemory<byte>> values) => 0;
     }

@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Libp2p.Kademlia;
 /// <summary>Kademlia tests that need a fake clock. The loopback tests cover the other cases over real sockets.</summary>
 public sealed class KademliaServiceTests : IAsyncLifetime
 {
-    private readonly FakeTimeProvider _time = new(Peers.Start);
+    private readonly FakeTimeProvider _time = new(DhtTestPeers.Start);
     private readonly InMemoryNetwork _network = new();
     private readonly List<KademliaService> _services = [];
 
@@ -29,13 +29,13 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     {
         var (a, dhtA) = Start(1);
         var (b, dhtB) = Start(2);
-        var key = Peers.Multihash("tool");
+        var key = DhtTestPeers.Multihash("tool");
         Assert.Equal(0, await dhtA.ProvideAsync(key));
         Assert.Equal(0, await dhtA.PutValueAsync("/t/x"u8.ToArray(), "+1"u8.ToArray()));
         Assert.Equal([a.LocalPeer], (await ToListAsync(dhtA.FindProvidersAsync(key, 10))).Select(p => p.Peer));
         Assert.Equal("+1", await GetAsync(dhtA, "/t/x"));
         Assert.Equal(a.LocalPeer, (await dhtA.FindPeerAsync(a.LocalPeer))!.Peer);
-        Assert.Null(await dhtA.FindPeerAsync(Peers.Number(99)));
+        Assert.Null(await dhtA.FindPeerAsync(DhtTestPeers.Number(99)));
         Assert.Null(await GetAsync(dhtA, "/t/none"));
 
         await a.DialAsync(b.ListenAddresses[0].WithPeer(b.LocalPeer));
@@ -53,7 +53,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     {
         var (a, dhtA) = Start(1);
         var (b, dhtB) = Start(2);
-        var key = Peers.Multihash("tool");
+        var key = DhtTestPeers.Multihash("tool");
         await a.DialAsync(b.ListenAddresses[0].WithPeer(b.LocalPeer));
         Assert.Equal(1, await dhtA.ProvideAsync(key));
         for (var hour = 0; hour < 60; hour++)
@@ -119,7 +119,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
         var silent = _network.Add(2);
         silent.Handle("/hyperspace/kad/1.0.0", (_, token) => Task.Delay(Timeout.Infinite, token));
         await a.DialAsync(silent.ListenAddresses[0].WithPeer(silent.LocalPeer));
-        var search = ToListAsync(dhtA.FindProvidersAsync(Peers.Multihash("x"), 3));
+        var search = ToListAsync(dhtA.FindProvidersAsync(DhtTestPeers.Multihash("x"), 3));
         await Eventually.TrueAsync(() =>
         {
             _time.Advance(TimeSpan.FromSeconds(1));
@@ -184,20 +184,20 @@ public sealed class KademliaServiceTests : IAsyncLifetime
         var (b, dhtB) = Start(2);
         await a.DialAsync(b.ListenAddresses[0].WithPeer(b.LocalPeer));
         await Eventually.TrueAsync(() => dhtA.Refreshes > 0 && dhtB.Refreshes > 0);
-        var before = a.Opened;
+        var before = a.OpenedStreamCount;
         for (var i = 0; i < 10; i++)
         {
             Assert.Null(await GetAsync(dhtA, $"/t/{i}"));
             Assert.Equal(1, await dhtA.PutValueAsync(Encoding.UTF8.GetBytes($"/t/{i}"), "+1"u8.ToArray()));
         }
 
-        Assert.InRange(a.Opened - before, 0, 1);
+        Assert.InRange(a.OpenedStreamCount - before, 0, 1);
 
         // An idle stream is closed, and a new stream is opened on demand.
         _time.Advance(TimeSpan.FromSeconds(6));
         Assert.Equal("+1", await GetAsync(dhtB, "/t/1"));
         Assert.Null(await GetAsync(dhtA, "/t/none"));
-        Assert.InRange(a.Opened - before, 1, 2);
+        Assert.InRange(a.OpenedStreamCount - before, 1, 2);
     }
 
     [Fact]
@@ -238,8 +238,8 @@ public sealed class KademliaServiceTests : IAsyncLifetime
                 if (request.Type == Message.Types.MessageType.GetValue)
                 {
                     Interlocked.Increment(ref asked);
-                    reply.Record = KademliaMessages.CreateRecord(request.Key.Span, "no plus"u8, Peers.Start);
-                    reply.CloserPeers.Add(KademliaMessages.ToWire(new(Peers.Number(50), Peers.AddressOf(Peers.Number(50)))));
+                    reply.Record = KademliaMessages.CreateRecord(request.Key.Span, "no plus"u8, DhtTestPeers.Start);
+                    reply.CloserPeers.Add(KademliaMessages.ToWire(new(DhtTestPeers.Number(50), DhtTestPeers.AddressOf(DhtTestPeers.Number(50)))));
                 }
 
                 await stream.WriteMessageAsync(Google.Protobuf.MessageExtensions.ToByteArray(reply), token);
@@ -254,7 +254,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
             Assert.Equal(i < 3 ? 1 : 0, dhtA.RoutingTableSize);
         }
 
-        Assert.Null(a.Find(Peers.Number(50)));
+        Assert.Null(a.Find(DhtTestPeers.Number(50)));
     }
 
     [Fact]
@@ -287,7 +287,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     public async Task Concurrent_requests_do_not_exceed_the_limit()
     {
         var (a, dhtA) = Start(1, change: o => o with { MaxConcurrentRequests = 2 });
-        var (running, most) = (0, 0);
+        var (running, maxRunning) = (0, 0);
         var gate = new Lock();
         for (var i = 2; i < 10; i++)
         {
@@ -298,7 +298,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
                 {
                     lock (gate)
                     {
-                        most = Math.Max(most, ++running);
+                        maxRunning = Math.Max(maxRunning, ++running);
                     }
 
                     await Task.Yield();
@@ -314,7 +314,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
         }
 
         await Task.WhenAll(Enumerable.Range(0, 20).Select(i => GetAsync(dhtA, $"/t/{i}")));
-        Assert.InRange(most, 1, 2);
+        Assert.InRange(maxRunning, 1, 2);
     }
 
     [Fact]

@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Libp2p.Kademlia;
 public class RoutingTableTests
 {
     private const int BucketSize = 4;
-    private static readonly PeerId Self = Peers.Number(0);
+    private static readonly PeerId Self = DhtTestPeers.Number(0);
     private static readonly DhtKey SelfKey = DhtKey.From(Self);
 
     /// <summary>Random operations on 150 peers. Kinds 0–5 mark the peer as seen, 6 marks it as failed, and 7 removes it.</summary>
@@ -44,28 +44,28 @@ public class RoutingTableTests
     public Property New_peer_never_evicts_a_responsive_peer() => Prop.ForAll(Steps, Gen.Choose(200, 400).ToArbitrary(), (steps, newcomer) =>
         {
             var before = Run(steps);
-            var after = before.MarkSeen(Peers.Number(newcomer), null, Peers.Start.AddDays(1));
-            return before.Entries.All(e => after.Table.Contains(e.Peer)) && after.IsPresent == after.Table.Contains(Peers.Number(newcomer));
+            var after = before.MarkSeen(DhtTestPeers.Number(newcomer), null, DhtTestPeers.Start.AddDays(1));
+            return before.Entries.All(e => after.Table.Contains(e.Peer)) && after.IsPresent == after.Table.Contains(DhtTestPeers.Number(newcomer));
         });
 
     [Fact]
     public void Full_bucket_replaces_its_least_recently_seen_peer_with_the_newest_candidate_on_failure()
     {
-        var crowd = Enumerable.Range(1, 100).Select(Peers.Number).Where(p => SelfKey.CommonPrefixLength(DhtKey.From(p)) == 0).Take(BucketSize + 2).ToList();
+        var crowd = Enumerable.Range(1, 100).Select(DhtTestPeers.Number).Where(p => SelfKey.CommonPrefixLength(DhtKey.From(p)) == 0).Take(BucketSize + 2).ToList();
         var table = new RoutingTable(SelfKey, new() { BucketSize = BucketSize });
         for (var i = 0; i < BucketSize; i++)
         {
-            table = table.MarkSeen(crowd[i], null, Peers.Start.AddMinutes(i)).Table;
+            table = table.MarkSeen(crowd[i], null, DhtTestPeers.Start.AddMinutes(i)).Table;
         }
 
-        table = table.MarkSeen(crowd[0], null, Peers.Start.AddHours(1)).Table;
-        var first = table.MarkSeen(crowd[^2], null, Peers.Start.AddHours(2));
-        var second = first.Table.MarkSeen(crowd[^1], null, Peers.Start.AddHours(3));
+        table = table.MarkSeen(crowd[0], null, DhtTestPeers.Start.AddHours(1)).Table;
+        var first = table.MarkSeen(crowd[^2], null, DhtTestPeers.Start.AddHours(2));
+        var second = first.Table.MarkSeen(crowd[^1], null, DhtTestPeers.Start.AddHours(3));
         Assert.False(second.IsPresent);
         Assert.Equal(crowd[1], second.Questionable!.Peer);
         table = second.Table.MarkFailed(crowd[1]).MarkFailed(crowd[1]);
         Assert.True(table.Contains(crowd[1]));
-        Assert.True(table.MarkSeen(crowd[1], null, Peers.Start.AddHours(4)).Table.MarkFailed(crowd[1]).Contains(crowd[1]));
+        Assert.True(table.MarkSeen(crowd[1], null, DhtTestPeers.Start.AddHours(4)).Table.MarkFailed(crowd[1]).Contains(crowd[1]));
         table = table.MarkFailed(crowd[1]);
         Assert.False(table.Contains(crowd[1]));
         Assert.True(table.Contains(crowd[^1]));
@@ -85,12 +85,12 @@ public class RoutingTableTests
     [Fact]
     public void Eclipse_by_ground_ids_is_limited_to_three_entries_per_IP_group()
     {
-        var now = Peers.Start;
+        var now = DhtTestPeers.Start;
         var table = new RoutingTable(SelfKey, new());
         var group = AddressBlock.From(IPAddress.Parse("203.0.113.7"));
         for (var i = 1; i < 2000; i++)
         {
-            table = table.MarkSeen(Peers.Number(i), group, now).Table;
+            table = table.MarkSeen(DhtTestPeers.Number(i), group, now).Table;
         }
 
         Assert.Equal(3, table.Count);
@@ -103,7 +103,7 @@ public class RoutingTableTests
         }
 
         Assert.Equal(0, table.Count);
-        Assert.True(table.MarkSeen(Peers.Number(5000), AddressBlock.From(IPAddress.Parse("198.51.100.1")), now).IsPresent);
+        Assert.True(table.MarkSeen(DhtTestPeers.Number(5000), AddressBlock.From(IPAddress.Parse("198.51.100.1")), now).IsPresent);
     }
 
     [Fact]
@@ -111,9 +111,9 @@ public class RoutingTableTests
     {
         var (crowded, other) = (AddressBlock.From(IPAddress.Parse("203.0.113.7")), AddressBlock.From(IPAddress.Parse("198.51.100.1")));
         var table = new RoutingTable(SelfKey, new() { MaxPerIpGroup = 1 });
-        table = table.MarkSeen(Peers.Number(1), crowded, Peers.Start).Table.MarkSeen(Peers.Number(2), other, Peers.Start).Table;
-        Assert.False(table.MarkSeen(Peers.Number(2), crowded, Peers.Start).IsPresent);
-        Assert.True(table.MarkSeen(Peers.Number(1), other, Peers.Start).Table.Count == 1);
+        table = table.MarkSeen(DhtTestPeers.Number(1), crowded, DhtTestPeers.Start).Table.MarkSeen(DhtTestPeers.Number(2), other, DhtTestPeers.Start).Table;
+        Assert.False(table.MarkSeen(DhtTestPeers.Number(2), crowded, DhtTestPeers.Start).IsPresent);
+        Assert.True(table.MarkSeen(DhtTestPeers.Number(1), other, DhtTestPeers.Start).Table.Count == 1);
     }
 
     [Theory]
@@ -145,11 +145,11 @@ public class RoutingTableTests
     private static RoutingTable Run((int Peer, int Kind)[] steps)
     {
         var table = new RoutingTable(SelfKey, new() { BucketSize = BucketSize });
-        var now = Peers.Start;
+        var now = DhtTestPeers.Start;
         foreach (var (number, kind) in steps)
         {
             now = now.AddSeconds(1);
-            var peer = Peers.Number(number);
+            var peer = DhtTestPeers.Number(number);
             table = kind switch
             {
                 6 => table.MarkFailed(peer),

@@ -34,7 +34,7 @@ public class NoiseXxTests
     ];
 
     [Fact]
-    public void The_published_vector_comes_out_byte_for_byte()
+    public void Output_matches_the_published_test_vector()
     {
         using var initiator = Side(true);
         using var responder = Side(false);
@@ -74,7 +74,7 @@ public class NoiseXxTests
         var abandoned = Side(false);
         abandoned.Read(Convert.FromHexString(Handshake[0].Message));
         abandoned.Dispose();
-        The_published_vector_comes_out_byte_for_byte();
+        Output_matches_the_published_test_vector();
     }
 
     [Fact]

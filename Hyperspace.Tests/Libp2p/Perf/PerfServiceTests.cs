@@ -27,15 +27,15 @@ public class PerfServiceTests
     public async Task Client_fails_when_the_server_sends_too_few_bytes()
     {
         await using var one = await TestSwitch.StartAsync();
-        await using var miser = await TestSwitch.StartAsync();
+        await using var faultyServer = await TestSwitch.StartAsync();
         var perf = new PerfService(one.Switch);
-        miser.Switch.Handle(PerfService.Protocol, async (stream, cancellationToken) =>
+        faultyServer.Switch.Handle(PerfService.Protocol, async (stream, cancellationToken) =>
         {
             await stream.ReadToEndAsync(cancellationToken);
             await stream.WriteAsync(new byte[10], cancellationToken);
         });
-        await one.Switch.DialAsync(miser.Address);
-        await Assert.ThrowsAsync<IOException>(() => perf.PerfAsync(miser.PeerId, 100, 11));
+        await one.Switch.DialAsync(faultyServer.Address);
+        await Assert.ThrowsAsync<IOException>(() => perf.PerfAsync(faultyServer.PeerId, 100, 11));
     }
 
     [Theory]

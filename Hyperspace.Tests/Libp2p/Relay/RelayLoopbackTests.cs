@@ -34,7 +34,7 @@ public class RelayLoopbackTests
     {
         foreach (var (limit, runs) in ((RelayLimit, bool)[])[(new(TimeSpan.FromMinutes(1), 100_000), false), (default, true)])
         {
-            var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = limit });
+            var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = limit });
             await using var _ = relay;
             await using var target = await RelayPeer.StartAsync();
             await using var dialer = await RelayPeer.StartAsync();
@@ -54,7 +54,7 @@ public class RelayLoopbackTests
     [Fact]
     public async Task Exceeding_the_byte_limit_closes_the_circuit_at_both_ends()
     {
-        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = new RelayLimit(TimeSpan.FromMinutes(5), 40_000) });
+        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(TimeSpan.FromMinutes(5), 40_000) });
         await using var _ = relay;
         await using var target = await RelayPeer.StartAsync();
         await using var dialer = await RelayPeer.StartAsync();
@@ -70,7 +70,7 @@ public class RelayLoopbackTests
     [Fact]
     public async Task Exceeding_the_time_limit_closes_the_circuit_at_both_ends()
     {
-        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = new RelayLimit(TimeSpan.FromSeconds(1), 0) });
+        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(TimeSpan.FromSeconds(1), 0) });
         await using var _ = relay;
         await using var target = await RelayPeer.StartAsync();
         await using var dialer = await RelayPeer.StartAsync();
@@ -131,7 +131,7 @@ public class RelayLoopbackTests
     public async Task Reserve_and_connect_requests_over_a_relayed_connection_are_denied()
     {
         // Use unlimited circuits, because the hop protocol is not served over a limited circuit.
-        var open = RelayPeer.Generous with { CircuitLimit = default };
+        var open = RelayPeer.HighLimits with { CircuitLimit = default };
         var (first, _) = await RelayPeer.StartRelayAsync(open);
         await using var __ = first;
         var (second, service) = await RelayPeer.StartRelayAsync(open);

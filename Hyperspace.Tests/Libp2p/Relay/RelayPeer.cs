@@ -10,17 +10,17 @@ namespace Hyperspace.Tests.Libp2p.Relay;
 internal static class RelayPeer
 {
     /// <summary>Starts a peer that can dial and listen through relays and is not directly reachable.</summary>
-    public static Task<TestSwitch> StartAsync() => StartAsync(hidden: true);
+    public static Task<TestSwitch> StartAsync() => StartAsync(isRelayOnly: true);
 
     /// <summary>Starts a peer that also runs a relay service.</summary>
     public static async Task<(TestSwitch Peer, RelayService Service)> StartRelayAsync(RelayServiceOptions? options = null)
     {
-        var peer = await StartAsync(hidden: false);
-        return (peer, new RelayService(peer.Switch, peer.Keys, options ?? Generous));
+        var peer = await StartAsync(isRelayOnly: false);
+        return (peer, new RelayService(peer.Switch, peer.Keys, options ?? HighLimits));
     }
 
     /// <summary>Relay options with per-IP limits that are high enough for loopback, where all peers share one address.</summary>
-    public static RelayServiceOptions Generous { get; } = new() { MaxReservationsPerIp = 128, RequestsPerMinutePerIp = 100_000 };
+    public static RelayServiceOptions HighLimits { get; } = new() { MaxReservationsPerIp = 128, RequestsPerMinutePerIp = 100_000 };
 
     /// <summary>Makes a reservation at a relay and returns the peer's circuit address.</summary>
     public static async Task<Multiaddr> ListenAtAsync(this TestSwitch peer, Multiaddr relay)
@@ -46,9 +46,9 @@ internal static class RelayPeer
     /// <summary>Returns the connection to a peer, and asserts that there is exactly one.</summary>
     internal static PeerConnection ConnectionTo(this TestSwitch from, PeerId to) => Assert.Single(from.Switch.GetConnections(to));
 
-    private static async Task<TestSwitch> StartAsync(bool hidden)
+    private static async Task<TestSwitch> StartAsync(bool isRelayOnly)
     {
-        var peer = await TestSwitch.StartAsync(o => hidden ? o with { ListenAddresses = [] } : o);
+        var peer = await TestSwitch.StartAsync(o => isRelayOnly ? o with { ListenAddresses = [] } : o);
         peer.Switch.UseRelays();
         peer.Switch.Handle(TestSwitch.Echo, TestSwitch.EchoAsync, 1000, runOnLimited: true);
         return peer;

@@ -39,10 +39,10 @@ public class RelayServiceTests
         ];
         foreach (var (sent, expected) in cases)
         {
-            Assert.Equal((Convert.ToHexString(sent), expected), (Convert.ToHexString(sent), await AskAsync(client, relay, sent)));
+            Assert.Equal((Convert.ToHexString(sent), expected), (Convert.ToHexString(sent), await SendHopAsync(client, relay, sent)));
         }
 
-        Assert.Equal(RelayStatus.Ok, await AskAsync(client, relay, Reserve));
+        Assert.Equal(RelayStatus.Ok, await SendHopAsync(client, relay, Reserve));
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public class RelayServiceTests
         var answers = new List<RelayStatus>();
         for (var i = 0; i < 60; i++)
         {
-            answers.Add(await AskAsync(client, relay, Reserve));
+            answers.Add(await SendHopAsync(client, relay, Reserve));
         }
 
         Assert.Equal(RelayStatus.ReservationRefused, answers[^1]);
@@ -77,11 +77,11 @@ public class RelayServiceTests
             Type = HopMessage.Types.Type.Connect,
             Peer = new Peer { Id = ByteString.CopyFrom(target.PeerId.Bytes.Span) },
         }.ToLengthPrefixed();
-        Assert.Equal(RelayStatus.NoReservation, await AskAsync(client, relay, connect));
+        Assert.Equal(RelayStatus.NoReservation, await SendHopAsync(client, relay, connect));
 
         // The target makes a reservation but does not support the stop protocol.
-        Assert.Equal(RelayStatus.Ok, await AskAsync(target, relay, Reserve));
-        Assert.Equal(RelayStatus.ConnectionFailed, await AskAsync(client, relay, connect));
+        Assert.Equal(RelayStatus.Ok, await SendHopAsync(target, relay, Reserve));
+        Assert.Equal(RelayStatus.ConnectionFailed, await SendHopAsync(client, relay, connect));
         foreach (
             var answer in (StreamHandler[])
                 [
@@ -94,7 +94,7 @@ public class RelayServiceTests
         )
         {
             target.Switch.Handle(RelayMessages.StopProtocol, answer);
-            Assert.Equal(RelayStatus.ConnectionFailed, await AskAsync(client, relay, connect));
+            Assert.Equal(RelayStatus.ConnectionFailed, await SendHopAsync(client, relay, connect));
         }
 
         await Eventually.TrueAsync(() => service.CircuitCount == 0);
@@ -105,7 +105,7 @@ public class RelayServiceTests
     [InlineData(50_000)]
     public async Task Byte_limit_is_exact_even_for_a_larger_single_write(int limit)
     {
-        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = new RelayLimit(default, (ulong)limit) });
+        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(default, (ulong)limit) });
         await using var _ = relay;
         await using var client = await TestSwitch.StartAsync();
         await using var target = await TestSwitch.StartAsync();
@@ -118,10 +118,10 @@ public class RelayServiceTests
             await stop.WriteAsync(RelayMessages.CreateStopStatus(RelayStatus.Ok).ToLengthPrefixed(), ct);
             arrived.SetResult(await CountUntilBrokenAsync(stop));
         });
-        Assert.Equal(RelayStatus.Ok, await AskAsync(target, relay, Reserve));
+        Assert.Equal(RelayStatus.Ok, await SendHopAsync(target, relay, Reserve));
 
-        var (stream, told) = await RelayClient.ConnectAsync(client.ConnectionTo(relay.PeerId), target.PeerId, CancellationToken.None);
-        Assert.Equal((ulong)limit, told.Bytes);
+        var (stream, advertised) = await RelayClient.ConnectAsync(client.ConnectionTo(relay.PeerId), target.PeerId, CancellationToken.None);
+        Assert.Equal((ulong)limit, advertised.Bytes);
         await stream.WriteAsync(new byte[limit + 100_000]);
         Assert.Equal(limit, await arrived.Task.WaitAsync(TestSwitch.Timeout));
         Assert.Equal(0, await CountUntilBrokenAsync(stream));
@@ -132,7 +132,7 @@ public class RelayServiceTests
     public async Task Target_that_does_not_read_blocks_the_sender_but_not_the_relay()
     {
         const int Offered = 64 * 1024 * 1024;
-        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = default });
+        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = default });
         await using var _ = relay;
         await using var client = await TestSwitch.StartAsync();
         await using var target = await TestSwitch.StartAsync();
@@ -145,7 +145,7 @@ public class RelayServiceTests
             await stop.WriteAsync(RelayMessages.CreateStopStatus(RelayStatus.Ok).ToLengthPrefixed(), ct);
             await release.Task.WaitAsync(ct);
         });
-        Assert.Equal(RelayStatus.Ok, await AskAsync(target, relay, Reserve));
+        Assert.Equal(RelayStatus.Ok, await SendHopAsync(target, relay, Reserve));
         var (stream, _) = await RelayClient.ConnectAsync(client.ConnectionTo(relay.PeerId), target.PeerId, CancellationToken.None);
         var written = 0L;
         var writing = Task.Run(async () =>
@@ -161,7 +161,7 @@ public class RelayServiceTests
         // The relay keeps serving other requests. It holds at most two stream windows and one buffer of data.
         for (var i = 0; i < 20; i++)
         {
-            Assert.Equal(RelayStatus.Ok, await AskAsync(target, relay, Reserve));
+            Assert.Equal(RelayStatus.Ok, await SendHopAsync(target, relay, Reserve));
         }
 
         Assert.False(writing.IsCompleted);
@@ -183,15 +183,15 @@ public class RelayServiceTests
             Type = StopMessage.Types.Type.Connect,
             Peer = new Peer { Id = ByteString.CopyFrom(stranger.PeerId.Bytes.Span) },
         };
-        Assert.Equal(RelayStatus.PermissionDenied, await StopAsync(stranger, peer, connect.ToLengthPrefixed()));
-        Assert.Equal(RelayStatus.MalformedMessage, await StopAsync(stranger, peer, [1]));
+        Assert.Equal(RelayStatus.PermissionDenied, await SendStopAsync(stranger, peer, connect.ToLengthPrefixed()));
+        Assert.Equal(RelayStatus.MalformedMessage, await SendStopAsync(stranger, peer, [1]));
         Assert.Equal(
             RelayStatus.MalformedMessage,
-            await StopAsync(stranger, peer, new StopMessage { Type = StopMessage.Types.Type.Connect }.ToLengthPrefixed())
+            await SendStopAsync(stranger, peer, new StopMessage { Type = StopMessage.Types.Type.Connect }.ToLengthPrefixed())
         );
         Assert.Equal(
             RelayStatus.UnexpectedMessage,
-            await StopAsync(stranger, peer, new StopMessage { Type = StopMessage.Types.Type.Status }.ToLengthPrefixed())
+            await SendStopAsync(stranger, peer, new StopMessage { Type = StopMessage.Types.Type.Status }.ToLengthPrefixed())
         );
     }
 
@@ -239,7 +239,7 @@ public class RelayServiceTests
         return count;
     }
 
-    private static async Task<RelayStatus> AskAsync(TestSwitch client, TestSwitch relay, byte[] bytes)
+    private static async Task<RelayStatus> SendHopAsync(TestSwitch client, TestSwitch relay, byte[] bytes)
     {
         await using var hop = await client.Switch.OpenStreamAsync(relay.PeerId, [RelayMessages.HopProtocol]);
         await hop.WriteAsync(bytes);
@@ -248,7 +248,7 @@ public class RelayServiceTests
         return (RelayStatus)(await RelayMessages.ReadAsync(hop, HopMessage.Parser, timeout.Token)).Status;
     }
 
-    private static async Task<RelayStatus> StopAsync(TestSwitch from, TestSwitch to, byte[] bytes)
+    private static async Task<RelayStatus> SendStopAsync(TestSwitch from, TestSwitch to, byte[] bytes)
     {
         await using var stop = await from.Switch.OpenStreamAsync(to.PeerId, [RelayMessages.StopProtocol]);
         await stop.WriteAsync(bytes);

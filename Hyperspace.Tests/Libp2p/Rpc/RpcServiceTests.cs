@@ -163,7 +163,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
             var stream = await _caller.OpenStreamAsync(_callee.LocalPeer, [RpcService.ProtocolId]);
             await stream.WriteAsync(bytes);
             await stream.CloseWriteAsync();
-            await ServedAsync(stream);
+            await WaitForStreamEndAsync(stream);
             await Eventually.TrueAsync(() => _server.InboundCalls == 0);
             await stream.DisposeAsync();
         }
@@ -215,7 +215,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     /// <summary>Waits until the remote side closes or resets the stream.</summary>
-    private static async Task ServedAsync(IPeerStream stream)
+    private static async Task WaitForStreamEndAsync(IPeerStream stream)
     {
         var answer = new byte[1024];
         try

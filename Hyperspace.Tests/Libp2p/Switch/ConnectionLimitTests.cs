@@ -142,12 +142,12 @@ public class ConnectionLimitTests
     [Fact]
     public async Task Unresponsive_address_does_not_block_other_addresses()
     {
-        using var deaf = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        deaf.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        deaf.Listen();
+        using var unresponsive = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        unresponsive.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        unresponsive.Listen();
         await using var alice = await TestSwitch.StartAsync(o => o with { ConnectTimeout = TimeSpan.FromMinutes(5), UpgradeTimeout = TimeSpan.FromMinutes(5) });
         await using var bob = await TestSwitch.StartAsync();
-        alice.Switch.AddAddresses(bob.PeerId, [Multiaddr.FromTcp((IPEndPoint)deaf.LocalEndPoint!), bob.Address]);
+        alice.Switch.AddAddresses(bob.PeerId, [Multiaddr.FromTcp((IPEndPoint)unresponsive.LocalEndPoint!), bob.Address]);
         Assert.Equal([1], await alice.EchoAsync(bob.PeerId, [1]));
         Assert.Equal(bob.Address.WithoutPeer(), Assert.Single(alice.Switch.GetConnections(bob.PeerId)).RemoteAddress);
     }
@@ -156,11 +156,11 @@ public class ConnectionLimitTests
     public async Task Concurrent_dials_do_not_exceed_the_limit()
     {
         var network = new MemoryTransport.Network();
-        var (running, most) = (0, 0);
+        var (running, maxRunning) = (0, 0);
         var held = new TaskCompletionSource();
         network.OnDial = async (_, token) =>
         {
-            most = Math.Max(most, Interlocked.Increment(ref running));
+            maxRunning = Math.Max(maxRunning, Interlocked.Increment(ref running));
             await held.Task.WaitAsync(token);
             Interlocked.Decrement(ref running);
         };
@@ -174,7 +174,7 @@ public class ConnectionLimitTests
             await Assert.ThrowsAnyAsync<IOException>(() => dial);
         }
 
-        Assert.Equal(3, most);
+        Assert.Equal(3, maxRunning);
     }
 
     [Fact]
@@ -241,7 +241,7 @@ public class ConnectionLimitTests
         await Eventually.TrueAsync(() => alice.Switch.GetConnections(bob.PeerId).Count == 1 && bob.Switch.GetConnections(alice.PeerId).Count == 1);
         Assert.Equal([1], await alice.EchoAsync(bob.PeerId, [1]));
         Assert.Equal([2], await bob.EchoAsync(alice.PeerId, [2]));
-        Assert.DoesNotContain(alice.News, n => n.StartsWith("disconnected", StringComparison.Ordinal));
+        Assert.DoesNotContain(alice.Events, n => n.StartsWith("disconnected", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -255,7 +255,7 @@ public class ConnectionLimitTests
         Assert.Empty(alice.Switch.Find(bob.PeerId)!.Protocols);
         await bob.UntilIdentifiedAsync(alice.PeerId);
         bob.Switch.Handle("/late/1", TestSwitch.EchoAsync);
-        await alice.UntilNewsAsync(news => news.Contains($"updated {bob.PeerId}"));
+        await alice.UntilEventsAsync(news => news.Contains($"updated {bob.PeerId}"));
         Assert.Contains("/late/1", alice.Switch.Find(bob.PeerId)!.Protocols);
     }
 

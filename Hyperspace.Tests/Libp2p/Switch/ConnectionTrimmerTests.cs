@@ -35,7 +35,7 @@ public class ConnectionTrimmerTests
         var kept = closable.Where(c => !closed.Contains(c.Item)).ToArray();
         return closed.Count == Math.Min(closable.Length, all.Length - low)
             && closed.All(i => closable.Any(c => c.Item == i))
-            && closed.All(i => kept.All(k => Worth(k).CompareTo(Worth(all[i])) >= 0));
+            && closed.All(i => kept.All(k => Rank(k).CompareTo(Rank(all[i])) >= 0));
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public class ConnectionTrimmerTests
         Assert.Equal((5, false), tags.Get(keys.PeerId));
     }
 
-    private static (bool, int, int, TimeSpan) Worth(TrimCandidate<int> c) => (!c.Limited, c.Value, c.Streams, -c.Idle);
+    private static (bool, int, int, TimeSpan) Rank(TrimCandidate<int> c) => (!c.Limited, c.Value, c.Streams, -c.Idle);
 
     private static TrimCandidate<string> Candidate(string name, int value = 0, bool needed = false, bool limited = false, int streams = 0, int idle = 10) =>
         new(name, value, needed, limited, streams, TimeSpan.FromHours(1), TimeSpan.FromSeconds(idle));

@@ -57,7 +57,7 @@ public class MovedPeerTests(ITestOutputHelper output)
         Assert.InRange(gossiped, TimeSpan.Zero, Limit);
         Assert.InRange(failed, TimeSpan.Zero, Limit);
         Assert.DoesNotContain(old, consumer.Network.Switch.GetConnections(provider.Network.PeerId));
-        Assert.DoesNotContain($"disconnected {provider.Network.PeerId}", consumer.Network.News);
+        Assert.DoesNotContain($"disconnected {provider.Network.PeerId}", consumer.Network.Events);
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public class MovedPeerTests(ITestOutputHelper output)
     private sealed class Stack : IAsyncDisposable
     {
         private const string Topic = "news";
-        private int _heard;
+        private int _receivedCount;
 
         private Stack(TestSwitch network)
         {
@@ -127,7 +127,7 @@ public class MovedPeerTests(ITestOutputHelper output)
             Rpc = new RpcService(network.Switch);
             Rpc.Handle("echo", (call, _) => Answer(call.Payload));
             Rpc.Handle("wait", (_, stop) => WaitAsync(stop));
-            Gossip.Subscribe(Topic, _ => Interlocked.Increment(ref _heard));
+            Gossip.Subscribe(Topic, _ => Interlocked.Increment(ref _receivedCount));
         }
 
         public TestSwitch Network { get; }
@@ -152,10 +152,10 @@ public class MovedPeerTests(ITestOutputHelper output)
         /// <summary>Publishes ten messages per second until the other peer receives one.</summary>
         public async Task GossipReachesAsync(Stack other)
         {
-            var before = Volatile.Read(ref other._heard);
+            var before = Volatile.Read(ref other._receivedCount);
             using var beat = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
             var published = 0;
-            while (Volatile.Read(ref other._heard) == before)
+            while (Volatile.Read(ref other._receivedCount) == before)
             {
                 await Gossip.PublishAsync(Topic, Guid.NewGuid().ToByteArray());
                 Assert.True(++published < 700, "No message arrived in 70 s.");

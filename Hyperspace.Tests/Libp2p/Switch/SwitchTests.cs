@@ -115,9 +115,9 @@ public class SwitchTests
         await using var bob = await TestSwitch.StartAsync();
         bob.Switch.Handle("/deaf/1", (_, cancellationToken) => Task.Delay(Timeout.Infinite, cancellationToken));
         await alice.Switch.DialAsync(bob.Address);
-        await using var deaf = await alice.Switch.OpenStreamAsync(bob.PeerId, ["/deaf/1"]);
+        await using var unread = await alice.Switch.OpenStreamAsync(bob.PeerId, ["/deaf/1"]);
         using var cancel = new CancellationTokenSource();
-        var write = deaf.WriteAsync(new byte[1_000_000], cancel.Token).AsTask();
+        var write = unread.WriteAsync(new byte[1_000_000], cancel.Token).AsTask();
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => write);
         var data = Bytes(1_000_000);
@@ -257,20 +257,20 @@ public class SwitchTests
             await connections[0].CloseAsync();
             await Eventually.TrueAsync(() => alice.Switch.GetConnections(bob.PeerId).Count == 1);
             Assert.Equal([5], await alice.EchoAsync(bob.PeerId, [5]));
-            Assert.DoesNotContain($"disconnected {bob.PeerId}", alice.News);
+            Assert.DoesNotContain($"disconnected {bob.PeerId}", alice.Events);
         }
 
         // Bob's dial may arrive after the first disconnect.
         await Eventually.TrueAsync(async () =>
         {
             await alice.Switch.DisconnectAsync(bob.PeerId);
-            return alice.News.Contains($"disconnected {bob.PeerId}");
+            return alice.Events.Contains($"disconnected {bob.PeerId}");
         });
         await alice.Switch.DialAsync(bob.Address);
-        await alice.UntilNewsAsync(news => news.LastOrDefault(n => !n.StartsWith("updated", StringComparison.Ordinal)) == $"identified {bob.PeerId}");
-        var comings = alice.News.Where(n => !n.StartsWith("updated", StringComparison.Ordinal)).ToArray();
-        Assert.InRange(comings.Length, 3, int.MaxValue);
-        Assert.Equal(comings.Select((_, i) => $"{(i % 2 == 0 ? "identified" : "disconnected")} {bob.PeerId}"), comings);
+        await alice.UntilEventsAsync(news => news.LastOrDefault(n => !n.StartsWith("updated", StringComparison.Ordinal)) == $"identified {bob.PeerId}");
+        var transitions = alice.Events.Where(n => !n.StartsWith("updated", StringComparison.Ordinal)).ToArray();
+        Assert.InRange(transitions.Length, 3, int.MaxValue);
+        Assert.Equal(transitions.Select((_, i) => $"{(i % 2 == 0 ? "identified" : "disconnected")} {bob.PeerId}"), transitions);
 
         var late = new List<PeerId>();
         using var registration = alice.Switch.Observe(new LateObserver(late));
@@ -333,7 +333,7 @@ public class SwitchTests
     [Fact]
     public async Task Inbound_connections_over_the_rate_or_connection_limit_are_closed()
     {
-        await using var rare = await TestSwitch.StartAsync(o => o with { InboundUpgradesPerSecond = 1 });
+        await using var rateLimited = await TestSwitch.StartAsync(o => o with { InboundUpgradesPerSecond = 1 });
         await using var full = await TestSwitch.StartAsync(o => o with { MaxConnections = 1 });
         await using var alice = await TestSwitch.StartAsync();
         await using var carol = await TestSwitch.StartAsync();
@@ -344,9 +344,9 @@ public class SwitchTests
         Assert.Equal([alice.PeerId], full.Switch.ConnectedPeers);
 
         // The token bucket allows a burst of two.
-        await alice.Switch.DialAsync(rare.Address);
-        await carol.Switch.DialAsync(rare.Address);
-        await Assert.ThrowsAnyAsync<IOException>(() => dave.Switch.DialAsync(rare.Address));
+        await alice.Switch.DialAsync(rateLimited.Address);
+        await carol.Switch.DialAsync(rateLimited.Address);
+        await Assert.ThrowsAnyAsync<IOException>(() => dave.Switch.DialAsync(rateLimited.Address));
     }
 
     [Fact]
@@ -373,7 +373,7 @@ public class SwitchTests
         await alice.DisposeAsync().AsTask().WaitAsync(TestSwitch.Timeout);
         Assert.True(ended.Task.IsCompleted);
         await Assert.ThrowsAnyAsync<IOException>(() => reading.WaitAsync(TestSwitch.Timeout));
-        await bob.UntilNewsAsync(news => news.Contains($"disconnected {alice.PeerId}"));
+        await bob.UntilEventsAsync(news => news.Contains($"disconnected {alice.PeerId}"));
         await Assert.ThrowsAnyAsync<IOException>(() => bob.Switch.OpenStreamAsync(alice.PeerId, [TestSwitch.Echo]));
     }
 
@@ -384,9 +384,9 @@ public class SwitchTests
         return data;
     }
 
-    private sealed class LateObserver(List<PeerId> heard) : ISwitchObserver
+    private sealed class LateObserver(List<PeerId> identified) : ISwitchObserver
     {
-        public void PeerIdentified(PeerRecord peer) => heard.Add(peer.Peer);
+        public void PeerIdentified(PeerRecord peer) => identified.Add(peer.Peer);
 
         public void PeerDisconnected(PeerId peer) => Assert.Fail("Unexpected disconnect notification.");
     }

@@ -13,8 +13,8 @@ internal sealed class TestSwitch : IAsyncDisposable, ISwitchObserver
     public const string Echo = "/hyperspace/echo/1.0.0";
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
-    private readonly ConcurrentQueue<string> _news = new();
-    private readonly SemaphoreSlim _newsArrived = new(0);
+    private readonly ConcurrentQueue<string> _events = new();
+    private readonly SemaphoreSlim _eventArrived = new(0);
 
     private TestSwitch(KeyPair keys, SwitchOptions options)
     {
@@ -35,7 +35,7 @@ internal sealed class TestSwitch : IAsyncDisposable, ISwitchObserver
 
     public Multiaddr Address => Switch.ListenAddresses[0].WithPeer(PeerId);
 
-    public IReadOnlyCollection<string> News => _news;
+    public IReadOnlyCollection<string> Events => _events;
 
     public static async Task<TestSwitch> StartAsync(Func<SwitchOptions, SwitchOptions>? change = null)
     {
@@ -68,36 +68,36 @@ internal sealed class TestSwitch : IAsyncDisposable, ISwitchObserver
     }
 
     /// <summary>Waits until the recorded observer events satisfy the condition.</summary>
-    public async Task UntilNewsAsync(Func<IReadOnlyCollection<string>, bool> condition)
+    public async Task UntilEventsAsync(Func<IReadOnlyCollection<string>, bool> condition)
     {
-        while (!condition(News))
+        while (!condition(Events))
         {
-            if (!await _newsArrived.WaitAsync(Timeout))
+            if (!await _eventArrived.WaitAsync(Timeout))
             {
-                Assert.Fail($"Timed out waiting for an observer event. Received: {string.Join(", ", News)}");
+                Assert.Fail($"Timed out waiting for an observer event. Received: {string.Join(", ", Events)}");
             }
         }
     }
 
-    public Task UntilIdentifiedAsync(PeerId peer) => UntilNewsAsync(news => news.Contains($"identified {peer}"));
+    public Task UntilIdentifiedAsync(PeerId peer) => UntilEventsAsync(news => news.Contains($"identified {peer}"));
 
-    public void PeerIdentified(PeerRecord peer) => Note($"identified {peer.Peer}");
+    public void PeerIdentified(PeerRecord peer) => RecordEvent($"identified {peer.Peer}");
 
-    public void PeerUpdated(PeerRecord peer) => Note($"updated {peer.Peer}");
+    public void PeerUpdated(PeerRecord peer) => RecordEvent($"updated {peer.Peer}");
 
-    public void PeerDisconnected(PeerId peer) => Note($"disconnected {peer}");
+    public void PeerDisconnected(PeerId peer) => RecordEvent($"disconnected {peer}");
 
     public async ValueTask DisposeAsync()
     {
         await Switch.DisposeAsync();
         Keys.Dispose();
-        _newsArrived.Dispose();
+        _eventArrived.Dispose();
     }
 
-    private void Note(string news)
+    private void RecordEvent(string description)
     {
-        _news.Enqueue(news);
-        _newsArrived.Release();
+        _events.Enqueue(description);
+        _eventArrived.Release();
     }
 }
 

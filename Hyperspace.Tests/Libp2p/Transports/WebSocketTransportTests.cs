@@ -50,7 +50,7 @@ public class WebSocketTransportTests
 
         Assert.Equal("ws", bob.Switch.GetRemoteAddress(alice.PeerId)!.Components[^1].Protocol);
         await alice.Switch.DisconnectAsync(bob.PeerId);
-        await bob.UntilNewsAsync(news => news.Contains($"disconnected {alice.PeerId}"));
+        await bob.UntilEventsAsync(news => news.Contains($"disconnected {alice.PeerId}"));
     }
 
     [Fact]
@@ -109,8 +109,8 @@ public class WebSocketTransportTests
         await text.ConnectAsync(new Uri($"ws://127.0.0.1:{Port(bob)}/"), CancellationToken.None);
         await text.SendAsync("hello"u8.ToArray(), WebSocketMessageType.Text, true, CancellationToken.None);
         using var timeout = new CancellationTokenSource(TestSwitch.Timeout);
-        await EndAsync(async () => await silent.GetStream().ReadAsync(new byte[100], timeout.Token));
-        await EndAsync(async () => (await text.ReceiveAsync(new byte[100], timeout.Token)).MessageType == WebSocketMessageType.Close ? 0 : 1);
+        await AssertClosedAsync(async () => await silent.GetStream().ReadAsync(new byte[100], timeout.Token));
+        await AssertClosedAsync(async () => (await text.ReceiveAsync(new byte[100], timeout.Token)).MessageType == WebSocketMessageType.Close ? 0 : 1);
     }
 
     [Fact]
@@ -170,7 +170,7 @@ public class WebSocketTransportTests
     }
 
     /// <summary>Asserts that the connection is closed, either gracefully or by a reset.</summary>
-    private static async Task EndAsync(Func<Task<int>> read)
+    private static async Task AssertClosedAsync(Func<Task<int>> read)
     {
         try
         {

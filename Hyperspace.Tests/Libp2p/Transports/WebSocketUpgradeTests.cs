@@ -45,9 +45,9 @@ public class WebSocketUpgradeTests
     [InlineData("Version: 13", "Version: 8", "426")]
     [InlineData(Key, "c2hvcnQ=", "400")]
     [InlineData(Key, "not base64", "400")]
-    public void Invalid_request_is_rejected_with_the_matching_status(string part, string instead, string status)
+    public void Invalid_request_is_rejected_with_the_matching_status(string part, string replacement, string status)
     {
-        var request = Request.Replace(part, instead, StringComparison.Ordinal);
+        var request = Request.Replace(part, replacement, StringComparison.Ordinal);
         Assert.NotEqual(Request, request);
         Assert.StartsWith(status, WebSocketUpgrade.CreateResponse(Encoding.ASCII.GetBytes(request)).Status, StringComparison.Ordinal);
     }
@@ -60,10 +60,10 @@ public class WebSocketUpgradeTests
     [InlineData("connection: upgrade\r\n", "")]
     [InlineData("\r\n\r\n", "\r\nSec-WebSocket-Extensions: permessage-deflate\r\n\r\n")]
     [InlineData("\r\n\r\n", "\r\nSec-WebSocket-Protocol: chat\r\n\r\n")]
-    public void Invalid_upgrade_response_is_rejected(string part, string instead)
+    public void Invalid_upgrade_response_is_rejected(string part, string replacement)
     {
         Assert.Null(WebSocketUpgrade.Refusal(Encoding.ASCII.GetBytes(Response), Key));
-        Assert.NotNull(WebSocketUpgrade.Refusal(Encoding.ASCII.GetBytes(Response.Replace(part, instead, StringComparison.Ordinal)), Key));
+        Assert.NotNull(WebSocketUpgrade.Refusal(Encoding.ASCII.GetBytes(Response.Replace(part, replacement, StringComparison.Ordinal)), Key));
     }
 
     [Property]
@@ -80,7 +80,7 @@ public class WebSocketUpgradeTests
     public bool HTTP_header_is_read_for_any_chunk_size_and_trailing_bytes_are_preserved(byte[] behind, byte seed)
     {
         var head = Encoding.ASCII.GetBytes(Request);
-        using var stream = new Trickle([.. head, .. behind], new Random(seed));
+        using var stream = new ChunkedStream([.. head, .. behind], new Random(seed));
         var read = HttpHead.ReadAsync(stream, CancellationToken.None).GetAwaiter().GetResult();
         using var rest = new MemoryStream();
         stream.CopyTo(rest);
@@ -99,7 +99,7 @@ public class WebSocketUpgradeTests
     }
 
     /// <summary>A stream that returns its bytes in chunks of random size.</summary>
-    private sealed class Trickle(byte[] bytes, Random random) : MemoryStream(bytes)
+    private sealed class ChunkedStream(byte[] bytes, Random random) : MemoryStream(bytes)
     {
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
             base.ReadAsync(buffer[..Math.Min(buffer.Length, random.Next(1, 100))], cancellationToken);

@@ -50,19 +50,19 @@ public class TransferStateTests
         {
             state = State();
             var transfer = state.Transfers[new("0xaa")];
-            var happened = TransferState.Observe(transfer, world.Channels);
-            if (happened is null)
+            var evt = TransferState.Observe(transfer, world.Channels);
+            if (evt is null)
             {
                 // The step may execute even though its response is lost.
-                var answer = transfer.Step == TransferStep.Closing ? world.Close() : world.Open(transfer.Moved);
-                happened = answer is Refusal refused
+                var response = transfer.Step == TransferStep.Closing ? world.Close() : world.Open(transfer.Moved);
+                evt = response is Refusal refused
                     ? TransferState.Observe(transfer, world.Channels) ?? TransferState.Decide(transfer, refused)
-                    : TransferState.Observe(transfer, [(PayerChannelView)answer]);
+                    : TransferState.Observe(transfer, [(PayerChannelView)response]);
             }
 
-            if (happened is not null && random.Next(3) > 0)
+            if (evt is not null && random.Next(3) > 0)
             {
-                journal.Add(happened);
+                journal.Add(evt);
             }
 
             world.Advance();
@@ -143,7 +143,7 @@ public class TransferStateTests
                 Channels[0] = Channels[0] with { Phase = ChannelPhase.Closing };
             }
 
-            return Heard(Channels[0]);
+            return MaybeTimeOut(Channels[0]);
         }
 
         public object Open(Amount deposit)
@@ -176,6 +176,6 @@ public class TransferStateTests
             }
         }
 
-        private object Heard(object answer) => random.Next(3) == 0 ? new Refusal(ErrorCodes.Timeout, "No answer.") : answer;
+        private object MaybeTimeOut(object response) => random.Next(3) == 0 ? new Refusal(ErrorCodes.Timeout, "No answer.") : response;
     }
 }

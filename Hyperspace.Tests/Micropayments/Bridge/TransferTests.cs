@@ -87,10 +87,10 @@ public sealed class TransferTests
         public static async Task<TwoChains> StartAsync(ulong tokensOnSecond = 10_000)
         {
             var (first, second) = (await LocalChain.StartAsync(From, confirmations: 0), await LocalChain.StartAsync(To, confirmations: 0));
-            await first.GiveAsync(ChannelPair.Payer.Wallet.Address, 10_000);
-            await second.GiveAsync(ChannelPair.Payer.Wallet.Address, tokensOnSecond);
-            await first.GiveAsync(ChannelPair.Payee.Wallet.Address, 0);
-            await second.GiveAsync(ChannelPair.Payee.Wallet.Address, 0);
+            await first.FundAsync(ChannelPair.Payer.Wallet.Address, 10_000);
+            await second.FundAsync(ChannelPair.Payer.Wallet.Address, tokensOnSecond);
+            await first.FundAsync(ChannelPair.Payee.Wallet.Address, 0);
+            await second.FundAsync(ChannelPair.Payee.Wallet.Address, 0);
             var network = new LoopbackNetwork();
             return new TwoChains(
                 first,
@@ -105,7 +105,7 @@ public sealed class TransferTests
         public Task<T> TransferAsync<T>(object message) => Payer.Get<ActorKeys.Transfers>().Ask<T>(message, Timeout);
 
         public Task<ChannelTransferView> UntilOverAsync(ChannelId channelId) =>
-            Eventually.SeenAsync(
+            Eventually.PollAsync(
                 () => TransferAsync<ChannelTransferView>(new TransferCommands.Get(channelId)),
                 view => view.Step is TransferStep.Done or TransferStep.Failed,
                 timeoutSeconds: 60

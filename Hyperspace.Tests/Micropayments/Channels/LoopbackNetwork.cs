@@ -17,7 +17,7 @@ internal sealed class LoopbackNetwork
     public bool Reachable { get; set; } = true;
 
     /// <summary>Whether responses to delivered requests reach the caller.</summary>
-    public bool Answers { get; set; } = true;
+    public bool DeliversResponses { get; set; } = true;
 
     /// <summary>The number of calls attempted.</summary>
     public int Calls => _calls;
@@ -48,7 +48,7 @@ internal sealed class LoopbackNetwork
             var handler = remote._handlers.TryGetValue(method, out var found) ? found : throw new RpcException(RpcStatus.Unimplemented, method);
             await foreach (var frame in handler(new RpcCall(self, method, payload.ToArray(), DateTimeOffset.UtcNow + deadline), cancellationToken))
             {
-                yield return network.Answers ? frame : throw new RpcException(RpcStatus.Unavailable, "The connection broke off.");
+                yield return network.DeliversResponses ? frame : throw new RpcException(RpcStatus.Unavailable, "The connection broke off.");
             }
         }
     }

@@ -339,7 +339,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         await PayAndServeAsync("a", 700);
         var first = Assert.Single((await TotalsAsync(_payer)).Paying);
         await _payer.RestartAsync();
-        await FollowAsync();
+        await ReplaceChannelAsync();
         Assert.Equal(1_000UL, (await PayAndServeAsync("b", 1_000)).Voucher.CumulativeMicro);
         Assert.Equal([ChannelPhase.Replaced, ChannelPhase.Open], (await TotalsAsync(_payer)).Paying.Select(c => c.Phase));
 
@@ -360,7 +360,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     /// <summary>Records in the payer's journal that a new channel replaced the current channel, and opens the new channel at the payee.</summary>
-    private async Task FollowAsync()
+    private async Task ReplaceChannelAsync()
     {
         var open = ChannelPair.Open(terms => terms.Salt = ChannelPair.Bytes(1, 32));
         Assert.IsType<PayeeChannelView>(await _payee.Get<ActorKeys.PayeeChannels>().Ask<object>(open, EngineFixture.Timeout));

@@ -28,11 +28,11 @@ public class PayerChannelStateTests
             new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), ChannelPair.Terms, Funded: true)
         );
         Assert.IsType<PayDecision.Open>(funding.Decide(ChannelPair.Pay("a", 100)));
-        var dear = ChannelPair.Pay("a", funding.DepositMicro + 1);
-        Assert.Equal(ErrorCodes.Conflict, Assert.IsType<PayDecision.Refuse>(funding.Decide(dear)).Refusal.Code);
+        var expensive = ChannelPair.Pay("a", funding.DepositMicro + 1);
+        Assert.Equal(ErrorCodes.Conflict, Assert.IsType<PayDecision.Refuse>(funding.Decide(expensive)).Refusal.Code);
 
         // The deposit may have been sent while the credit query to the payee was in flight.
-        Assert.Equal(ErrorCodes.Conflict, MakeRoom(funding, dear.Price.MicroUnits, 1_000_000).Refusal?.Code);
+        Assert.Equal(ErrorCodes.Conflict, MakeRoom(funding, expensive.Price.MicroUnits, 1_000_000).Refusal?.Code);
     }
 
     [Fact]
@@ -80,8 +80,8 @@ public class PayerChannelStateTests
     [InlineData(5_001UL, null, null)]
     public void Deposit_is_capped_by_the_reported_credit_or_else_by_the_payees_terms(ulong price, ulong? room, ulong? deposit)
     {
-        var (happened, refusal) = MakeRoom(new PayerChannelState(ChannelPair.Key), price, room);
-        Assert.Equal(deposit, (happened as PayerChannelEvents.Proposed)?.Terms.DepositMicro);
+        var (evt, refusal) = MakeRoom(new PayerChannelState(ChannelPair.Key), price, room);
+        Assert.Equal(deposit, (evt as PayerChannelEvents.Proposed)?.Terms.DepositMicro);
         Assert.Equal(deposit is null ? ErrorCodes.PaymentOverDeposit : null, refusal?.Code);
     }
 
@@ -326,7 +326,7 @@ public class PayerChannelStateTests
         var used = InFlight.Apply(InFlight.Resolve("a", accepted: true)!).Apply(new PayerChannelEvents.ClosingBegun());
         Assert.Equal(ErrorCodes.ChannelNotFound, Assert.IsType<PayDecision.Refuse>(used.Decide(ChannelPair.Pay("b", 1))).Refusal.Code);
         var id = Google.Protobuf.ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms));
-        var told = new ChannelStanding
+        var reported = new ChannelStanding
         {
             ChannelId = id,
             Known = true,
@@ -334,10 +334,10 @@ public class PayerChannelStateTests
             SettledMicro = 100,
             RefundedMicro = 900,
         };
-        Assert.Null(used.DecideClosed(new ChannelStanding(told) { SettledMicro = 101 }));
-        Assert.Null(used.DecideClosed(new ChannelStanding(told) { ChannelId = ChannelPair.Bytes(1, 32) }));
-        Assert.Null(used.DecideClosed(new ChannelStanding(told) { Closed = false }));
-        var closed = used.Apply(used.DecideClosed(told)!);
+        Assert.Null(used.DecideClosed(new ChannelStanding(reported) { SettledMicro = 101 }));
+        Assert.Null(used.DecideClosed(new ChannelStanding(reported) { ChannelId = ChannelPair.Bytes(1, 32) }));
+        Assert.Null(used.DecideClosed(new ChannelStanding(reported) { Closed = false }));
+        var closed = used.Apply(used.DecideClosed(reported)!);
         var view = Assert.Single(closed.GetHistory().Channels);
         Assert.Equal((ChannelPhase.Closed, 100UL, 900UL), (view.Phase, view.Settled.MicroUnits, view.Refunded.MicroUnits));
         Assert.IsType<PayDecision.QueryCredit>(closed.Decide(ChannelPair.Pay("b", 4_900)));

@@ -39,7 +39,7 @@ public sealed class ReportedEscrowTests
         var channel = PayerChannelState.Propose(Pay, ChannelPair.Payer.Wallet.Address.Span, new byte[32], 1_000).Terms;
         Chain.Channel = new EscrowChannel(channel.Payer.Memory, channel.Payee.Memory, channel.Token.Memory, new byte[20], 1_000, 0, 0, Finalized: false);
         var network = new LoopbackNetwork();
-        network.Join(ChannelPair.Payee.PeerId).Handle(RpcMethods.ChannelTerms, (_, _) => Answer(Lie(channel)));
+        network.Join(ChannelPair.Payee.PeerId).Handle(RpcMethods.ChannelTerms, (_, _) => Respond(CreateFalseReport(channel)));
         await using var payer = await EngineFixture.StartAsync(
             builder => builder.WithMicropayments(new PayerTimeouts()),
             services => services.AddSingleton(ChannelPair.Payer).AddSingleton<IChains>(Chain).AddSingleton(_ => network.Join(ChannelPair.Payer.PeerId))
@@ -51,7 +51,7 @@ public sealed class ReportedEscrowTests
     }
 
     /// <summary>Creates a reply that overstates the deposit and reports it as credit.</summary>
-    private static ChannelTermsReply Lie(ChannelTerms channel) =>
+    private static ChannelTermsReply CreateFalseReport(ChannelTerms channel) =>
         new()
         {
             Terms = Terms,
@@ -75,7 +75,7 @@ public sealed class ReportedEscrowTests
             },
         };
 
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> Answer(IMessage reply)
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> Respond(IMessage reply)
     {
         await Task.Yield();
         yield return reply.ToByteArray();

@@ -78,7 +78,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
     [InlineData(true)]
     public async Task Payment_with_a_lost_response_stays_reserved_and_is_paid_once(bool restarts)
     {
-        _network.Answers = false;
+        _network.DeliversResponses = false;
         Assert.Equal(PaymentOutcome.Unknown, Assert.IsType<PaymentStatus>(await SendAsync("a", 600)).Outcome);
         Assert.Equal((0UL, 600UL), await BudgetAsync());
         Assert.Equal(ErrorCodes.BudgetExceeded, ((Refusal)await SendAsync("b", 600)).Code);
@@ -88,7 +88,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
             Assert.Equal((0UL, 600UL), await BudgetAsync());
         }
 
-        _network.Answers = true;
+        _network.DeliversResponses = true;
         await Eventually.TrueAsync(async () => await BudgetAsync() == (600, 0), what: "the session has committed the payment");
         Assert.Equal(Paid(600), await SendAsync("a", 600));
         Assert.Equal((600UL, 0UL), await BudgetAsync());

@@ -40,12 +40,12 @@ public sealed class ChargeActorTests : IAsyncLifetime
     [Fact]
     public async Task Authorization_submitted_concurrently_counts_once_even_after_a_restart()
     {
-        var answers = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => AskAsync(Accept(1, "a"))));
-        Assert.Equal((1, 15), (answers.Cast<ChargeAccepted>().Count(a => !a.IsDuplicate), answers.Cast<ChargeAccepted>().Count(a => a.IsDuplicate)));
+        var replies = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => AskAsync(Accept(1, "a"))));
+        Assert.Equal((1, 15), (replies.Cast<ChargeAccepted>().Count(a => !a.IsDuplicate), replies.Cast<ChargeAccepted>().Count(a => a.IsDuplicate)));
 
         await _engine.RestartAsync();
-        answers = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => AskAsync(Accept(1, "a"))));
-        Assert.All(answers, answer => Assert.Equal(new ChargeAccepted(_payer.Key, Id(1), IsDuplicate: true, WasServed: false), answer));
+        replies = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => AskAsync(Accept(1, "a"))));
+        Assert.All(replies, reply => Assert.Equal(new ChargeAccepted(_payer.Key, Id(1), IsDuplicate: true, WasServed: false), reply));
         await AskAsync(new ChargeCommands.Served(_payer.Key, Id(1), 200, "h"));
 
         await _engine.RestartAsync();
@@ -57,8 +57,8 @@ public sealed class ChargeActorTests : IAsyncLifetime
     [Fact]
     public async Task Concurrent_authorizations_are_each_accepted_once()
     {
-        var answers = await Task.WhenAll(Enumerable.Range(0, 500).Select(n => AskAsync(Accept(n, $"{n}", micro: 100))));
-        Assert.All(answers, answer => Assert.IsType<ChargeAccepted>(answer));
+        var replies = await Task.WhenAll(Enumerable.Range(0, 500).Select(n => AskAsync(Accept(n, $"{n}", micro: 100))));
+        Assert.All(replies, reply => Assert.IsType<ChargeAccepted>(reply));
         var view = await ViewAsync();
         Assert.Equal((500, 50_000UL), (view.Payments, view.Unsettled.MicroUnits));
         await _engine.RestartAsync();
@@ -69,13 +69,13 @@ public sealed class ChargeActorTests : IAsyncLifetime
     public async Task Journal_failure_is_reported_to_all_waiting_callers_and_nothing_is_charged()
     {
         await AskAsync(Accept(1, "a", micro: 100));
-        _engine.SetFull("payments.db", true);
-        var answers = await Task.WhenAll(AskAsync(Accept(2, "b", micro: 100)), AskAsync(Accept(3, "c", micro: 100)));
-        Assert.All(answers, answer => Assert.Equal(ErrorCodes.JournalFailed, Assert.IsType<Refusal>(answer).Code));
-        _engine.SetFull("payments.db", false);
+        _engine.SetDiskFull("payments.db", true);
+        var replies = await Task.WhenAll(AskAsync(Accept(2, "b", micro: 100)), AskAsync(Accept(3, "c", micro: 100)));
+        Assert.All(replies, reply => Assert.Equal(ErrorCodes.JournalFailed, Assert.IsType<Refusal>(reply).Code));
+        _engine.SetDiskFull("payments.db", false);
 
         // Callers get the same error until the shard detects that the payer's actor has stopped.
-        var view = await Eventually.SeenAsync(() => AskAsync(new ChargeCommands.Get(_payer.Key)), answer => answer is ChargeView);
+        var view = await Eventually.PollAsync(() => AskAsync(new ChargeCommands.Get(_payer.Key)), reply => reply is ChargeView);
         Assert.Equal(1, ((ChargeView)view).Payments);
         Assert.IsType<ChargeAccepted>(await AskAsync(Accept(2, "b", micro: 100)));
     }
@@ -85,9 +85,9 @@ public sealed class ChargeActorTests : IAsyncLifetime
     {
         _chain.Outcome = ChainIntentStatus.Pending;
         await BuyAsync(1, 300_000);
-        _engine.SetFull("payments.db", true);
+        _engine.SetDiskFull("payments.db", true);
         Assert.IsType<Refusal>(await AskAsync(Accept(2, "b")));
-        _engine.SetFull("payments.db", false);
+        _engine.SetDiskFull("payments.db", false);
         _chain.Submitted.Clear();
         await Eventually.TrueAsync(() => !_chain.Submitted.IsEmpty);
     }
@@ -98,7 +98,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
         await BuyAsync(1, 200_000);
         Assert.Empty(_chain.Submitted);
         await BuyAsync(2, 50_000);
-        await Eventually.SeenAsync(ViewAsync, view => view.Settled.MicroUnits == 250_000);
+        await Eventually.PollAsync(ViewAsync, view => view.Settled.MicroUnits == 250_000);
         Assert.Equal(2, _chain.Submitted.Count);
         Assert.All(_chain.Submitted.Values, submit => Assert.Equal((808080UL, 2 + (2 * (4 + (9 * 32)))), (submit.ChainId, submit.Data.Length)));
         Assert.Equal(Amount.MicroUsdc(0), (await ViewAsync()).Unsettled);
@@ -114,7 +114,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
         await BuyAsync(1, 200_000);
         await BuyAsync(2, 50_000);
 
-        await Eventually.SeenAsync(ViewAsync, view => view.Settled.MicroUnits == 250_000);
+        await Eventually.PollAsync(ViewAsync, view => view.Settled.MicroUnits == 250_000);
     }
 
     [Fact]
@@ -125,7 +125,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
         await Eventually.TrueAsync(() => !_chain.Submitted.IsEmpty);
         Assert.Equal((300_000UL, 0UL), ((await ViewAsync()).Unsettled.MicroUnits, (await ViewAsync()).Owed.MicroUnits));
         _chain.Outcome = ChainIntentStatus.Confirmed;
-        await Eventually.SeenAsync(ViewAsync, view => view.Settled.MicroUnits == 300_000);
+        await Eventually.PollAsync(ViewAsync, view => view.Settled.MicroUnits == 300_000);
     }
 
     [Fact]
@@ -133,10 +133,10 @@ public sealed class ChargeActorTests : IAsyncLifetime
     {
         _chain.Outcome = ChainIntentStatus.Rejected;
         await BuyAsync(1, 300_000);
-        await Eventually.SeenAsync(ViewAsync, view => view.Owed.MicroUnits == 300_000);
+        await Eventually.PollAsync(ViewAsync, view => view.Owed.MicroUnits == 300_000);
         _chain.Outcome = ChainIntentStatus.Confirmed;
         Assert.Equal(ErrorCodes.PayerOwes, Assert.IsType<Refusal>(await AskAsync(Accept(2, "b"))).Code);
-        await Eventually.SeenAsync(ViewAsync, view => view.Settled.MicroUnits == 300_000);
+        await Eventually.PollAsync(ViewAsync, view => view.Settled.MicroUnits == 300_000);
         Assert.IsType<ChargeAccepted>(await AskAsync(Accept(2, "b")));
     }
 
@@ -156,7 +156,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     {
         await BuyAsync(1, 1);
         await AskAsync(new ChargeCommands.Settle(_payer.Key));
-        await Eventually.SeenAsync(ViewAsync, view => view.Settled.MicroUnits == 1);
+        await Eventually.PollAsync(ViewAsync, view => view.Settled.MicroUnits == 1);
     }
 
     [Fact]
@@ -170,7 +170,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
         Assert.Equal(Amount.MicroUsdc(0), (await ViewAsync()).Unsettled);
         await AskAsync(new ChargeCommands.Settle(_payer.Key));
         await BuyAsync(2, 300_000);
-        await Eventually.SeenAsync(ViewAsync, view => view.Settled.MicroUnits == 300_000);
+        await Eventually.PollAsync(ViewAsync, view => view.Settled.MicroUnits == 300_000);
         Assert.Single(_chain.Submitted);
     }
 

@@ -89,9 +89,9 @@ public class ChargeStateTests
     public void Call_reported_to_the_payer_as_uncharged_is_refunded_unless_the_payment_is_on_chain()
     {
         var served = Served(Accepted(new ChargeState(Payer.Key), 1, "a", "k"), 1);
-        var told = served.Decide(Failed(1) with { PayerWasNotified = true }, Now);
-        Assert.True(((ChargeEnded)told.Reply).IsRefunded);
-        var state = served.Apply(told.Event!);
+        var notified = served.Decide(Failed(1) with { PayerWasNotified = true }, Now);
+        Assert.True(((ChargeEnded)notified.Reply).IsRefunded);
+        var state = served.Apply(notified.Event!);
         Assert.Equal((0UL, 0UL), (state.UnsettledMicro, state.ServedMicro));
         Assert.Empty(state.GetDue(Options, Now + TimeSpan.FromDays(1)));
 
@@ -181,9 +181,9 @@ public class ChargeStateTests
     }
 
     [Property]
-    public void Check_after_a_sale_finds_every_payment_that_the_sale_made_due(byte sales, bool isAtOnce)
+    public void Check_after_a_sale_finds_every_payment_that_the_sale_made_due(byte sales, bool isImmediate)
     {
-        var (state, options) = (new ChargeState(Payer.Key), isAtOnce ? Options with { SettleAfter = TimeSpan.Zero } : Options);
+        var (state, options) = (new ChargeState(Payer.Key), isImmediate ? Options with { SettleAfter = TimeSpan.Zero } : Options);
         for (var n = 1; n <= 1 + (sales % 5); n++)
         {
             var (before, sale) = (state.GetDue(options, Now), new ChargeEvents.Served(Id(n), 200, "h"));
@@ -297,7 +297,7 @@ public class ChargeStateTests
     [Property(MaxTest = 300)]
     public void Every_history_conserves_every_micro_unit(byte[] steps, int seed)
     {
-        var (state, accepted, random, givenBack) = (
+        var (state, accepted, random, refunded) = (
             new ChargeState(Payer.Key),
             new Dictionary<string, ulong>(StringComparer.Ordinal),
             new System.Random(seed),
@@ -333,7 +333,7 @@ public class ChargeStateTests
                     break;
                 case 6:
                     var ended = state.Decide(Failed(nonce), Now);
-                    givenBack += ended.Event is ChargeEvents.Refunded ? accepted[Id(nonce)] : 0;
+                    refunded += ended.Event is ChargeEvents.Refunded ? accepted[Id(nonce)] : 0;
                     state = ended.Event is null ? state : state.Apply(ended.Event);
                     break;
             }
@@ -345,7 +345,7 @@ public class ChargeStateTests
                 state = ((ChargeSnapshot)ChargeJournal.Format.FromBytes("charge-snapshot:1", bytes)).State;
             }
 
-            Assert.Equal(accepted.Values.Aggregate(0UL, (a, b) => a + b), state.UnsettledMicro + state.SettledMicro + state.OwedMicro + givenBack);
+            Assert.Equal(accepted.Values.Aggregate(0UL, (a, b) => a + b), state.UnsettledMicro + state.SettledMicro + state.OwedMicro + refunded);
             Assert.True(state.UnsettledMicro <= Options.MaxUnsettledMicro || state.Payments.Values.Any(p => p.Attempt > 0));
             Assert.Equal(state.UnsettledMicro, state.UnsettledByToken.Values.Aggregate(0UL, (a, b) => a + b));
             Assert.True(state.Open.SetEquals(state.Payments.Where(p => p.Value.Settlement == SettlementStatus.Open).Select(p => p.Key)));

@@ -40,7 +40,7 @@ public sealed class FetchActorTests : IAsyncLifetime
             options => options with { Chains = [_chain.Options] }
         );
         await Sessions.Ask<SessionView>(new SessionCommands.Begin(new SessionId(Session), null, Amount.MicroUsdc(10_000), null), EngineFixture.Timeout);
-        _server.Answer = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
+        _server.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
     }
 
     public async Task DisposeAsync()
@@ -52,13 +52,13 @@ public sealed class FetchActorTests : IAsyncLifetime
     [Fact]
     public async Task Free_request_costs_nothing_and_is_traced()
     {
-        _server.Answer = _ => PayServer.Ok("hello", "X-Thing: 7");
+        _server.Handler = _ => PayServer.Ok("hello", "X-Thing: 7");
         var response = await FetchedAsync("a");
         Assert.Equal(
             (200, "hello", "7", FetchPayment.None, null),
             (response.Status, response.Body, response.Headers["x-thing"], response.Payment, response.Receipt)
         );
-        await BudgetIsAsync(spent: 0, reserved: 0);
+        await AssertBudgetAsync(spent: 0, reserved: 0);
         var step = Assert.Single((await SessionAsync()).Trace);
         Assert.Equal(("fetch", true, $"fetch:127.0.0.1:{new Uri(_server.Url).Port}"), (step.Kind, step.Ok, step.Name));
     }
@@ -71,7 +71,7 @@ public sealed class FetchActorTests : IAsyncLifetime
             (200, "paid", FetchPayment.Paid, "mpp", "0xabc"),
             (response.Status, response.Body, response.Payment, response.Receipt!.Wire, response.Receipt.Reference)
         );
-        await BudgetIsAsync(spent: 1000, reserved: 0);
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
 
         var request = Assert.Single(_server.Requests, r => r.Pays);
         Assert.Equal("a", request.Headers["idempotency-key"]);
@@ -88,10 +88,10 @@ public sealed class FetchActorTests : IAsyncLifetime
     [Fact]
     public async Task X402_offer_is_paid_when_it_is_the_only_offer()
     {
-        _server.Answer = request => request.Pays ? PayServer.Ok("paid") : PayServer.Response("402 Payment Required", "{}", PayServer.X402Header(TokenText));
+        _server.Handler = request => request.Pays ? PayServer.Ok("paid") : PayServer.Response("402 Payment Required", "{}", PayServer.X402Header(TokenText));
         var response = await FetchedAsync("a");
         Assert.Equal((200, FetchPayment.Paid, "x402"), (response.Status, response.Payment, response.Receipt!.Wire));
-        await BudgetIsAsync(spent: 1000, reserved: 0);
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
         var payment = Assert.Single(_server.Requests, r => r.Pays).Credential;
         var authorization = payment["payload"]!["authorization"]!;
         Assert.Equal("exact", payment["accepted"]!["scheme"]!.GetValue<string>());
@@ -101,7 +101,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     [Fact]
     public async Task Mpp_is_preferred_when_both_protocols_are_offered()
     {
-        _server.Answer = request =>
+        _server.Handler = request =>
             request.Pays
                 ? PayServer.Ok("paid", PayServer.Receipt())
                 : PayServer.Response(
@@ -116,94 +116,94 @@ public sealed class FetchActorTests : IAsyncLifetime
     [Fact]
     public async Task Retry_after_a_dropped_connection_resends_the_same_payment()
     {
-        _server.Answer = request => request.Pays ? null : Challenge();
+        _server.Handler = request => request.Pays ? null : Challenge();
         Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
         Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
-        await BudgetIsAsync(spent: 0, reserved: 1000);
+        await AssertBudgetAsync(spent: 0, reserved: 1000);
 
-        _server.Answer = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
+        _server.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
         Assert.Equal(FetchPayment.Paid, (await FetchedAsync("a")).Payment);
         Assert.Equal(3, _server.Credentials.Count);
         Assert.Single(_server.Credentials.Distinct());
         Assert.Equal(1, _challenges);
-        await BudgetIsAsync(spent: 1000, reserved: 0);
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
     }
 
     [Fact]
     public async Task Payment_stays_pending_after_a_server_error_or_a_rejected_resend()
     {
-        _server.Answer = request => request.Pays ? PayServer.Response("500 Oops", "") : Challenge();
+        _server.Handler = request => request.Pays ? PayServer.Response("500 Oops", "") : Challenge();
         Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
-        _server.Answer = _ => Challenge();
+        _server.Handler = _ => Challenge();
         Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
-        await BudgetIsAsync(spent: 0, reserved: 1000);
+        await AssertBudgetAsync(spent: 0, reserved: 1000);
         Assert.Single(_server.Credentials.Distinct());
 
         // The server did submit the authorization to the chain.
         _chain.Used.TryAdd(Hex.Encode(NonceOf(_server.Requests.Last(r => r.Pays))), true);
-        await LookAsync();
-        await BudgetIsAsync(spent: 1000, reserved: 0);
+        await CheckAuthorizationsAsync();
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
         Assert.Equal(ErrorCodes.AlreadyServed, (await RefusedAsync("a")).Code);
     }
 
     [Fact]
     public async Task Refused_payment_stays_reserved_until_its_authorization_expires()
     {
-        _server.Answer = _ => Challenge();
+        _server.Handler = _ => Challenge();
         var refused = await FetchedAsync("a");
         Assert.Equal((402, FetchPayment.Refused), (refused.Status, refused.Payment));
-        await BudgetIsAsync(spent: 0, reserved: 1000);
+        await AssertBudgetAsync(spent: 0, reserved: 1000);
 
         // The refusal was definite, so the call may be paid with a new authorization.
-        _server.Answer = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
+        _server.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
         Assert.Equal(FetchPayment.Paid, (await FetchedAsync("a")).Payment);
         Assert.Equal(2, _server.Credentials.Distinct().Count());
-        await BudgetIsAsync(spent: 1000, reserved: 1000);
+        await AssertBudgetAsync(spent: 1000, reserved: 1000);
 
         _time.Advance(TimeSpan.FromMinutes(5));
-        await LookAsync();
-        await BudgetIsAsync(spent: 1000, reserved: 1000);
+        await CheckAuthorizationsAsync();
+        await AssertBudgetAsync(spent: 1000, reserved: 1000);
         _time.Advance(TimeSpan.FromMinutes(3));
-        await LookAsync();
-        await BudgetIsAsync(spent: 1000, reserved: 0);
+        await CheckAuthorizationsAsync();
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
     }
 
     [Fact]
     public async Task Uncertain_payment_is_released_only_when_expired_and_unused_on_chain()
     {
-        _server.Answer = request => request.Pays ? null : Challenge();
+        _server.Handler = request => request.Pays ? null : Challenge();
         await RefusedAsync("a");
         _time.Advance(TimeSpan.FromMinutes(10));
         Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
         _chain.IsDown = true;
-        await LookAsync();
-        await BudgetIsAsync(spent: 0, reserved: 1000);
+        await CheckAuthorizationsAsync();
+        await AssertBudgetAsync(spent: 0, reserved: 1000);
         Assert.Single(_server.Credentials);
 
         _chain.IsDown = false;
-        await LookAsync();
-        await BudgetIsAsync(spent: 0, reserved: 0);
-        _server.Answer = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
+        await CheckAuthorizationsAsync();
+        await AssertBudgetAsync(spent: 0, reserved: 0);
+        _server.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
         Assert.Equal(FetchPayment.Paid, (await FetchedAsync("a")).Payment);
-        await BudgetIsAsync(spent: 1000, reserved: 0);
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
     }
 
     [Fact]
     public async Task Restart_between_the_journal_write_and_the_response_resends_the_same_payment()
     {
-        _server.Answer = request => request.Pays ? null : Challenge();
+        _server.Handler = request => request.Pays ? null : Challenge();
         await RefusedAsync("a");
         await _engine.RestartAsync();
-        await BudgetIsAsync(spent: 0, reserved: 1000);
+        await AssertBudgetAsync(spent: 0, reserved: 1000);
 
-        _server.Answer = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
+        _server.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
         Assert.Equal(FetchPayment.Paid, (await FetchedAsync("a")).Payment);
         Assert.Single(_server.Credentials.Distinct());
-        await BudgetIsAsync(spent: 1000, reserved: 0);
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
 
         // The call was paid and served. Neither is repeated, even after a restart.
         await _engine.RestartAsync();
-        _server.Answer = _ => Challenge();
+        _server.Handler = _ => Challenge();
         Assert.Equal(ErrorCodes.AlreadyServed, (await RefusedAsync("a")).Code);
         Assert.Single(_server.Credentials.Distinct());
     }
@@ -215,7 +215,7 @@ public sealed class FetchActorTests : IAsyncLifetime
             new SessionCommands.Reserve(new SessionId(Session), "fetch-lost", Amount.MicroUsdc(700), "fetch:x", FetchCommands.ChannelPrefix + "lost"),
             EngineFixture.Timeout
         );
-        await BudgetIsAsync(spent: 0, reserved: 700);
+        await AssertBudgetAsync(spent: 0, reserved: 700);
         await _engine.RestartAsync();
         await EventuallyAsync(spent: 0, reserved: 0);
     }
@@ -259,7 +259,7 @@ public sealed class FetchActorTests : IAsyncLifetime
         var calls = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => FetchedAsync("a")));
         Assert.All(calls, c => Assert.Equal("paid", c.Body));
         Assert.Single(_server.Credentials.Distinct());
-        await BudgetIsAsync(spent: 1000, reserved: 0);
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
         Assert.Equal(ErrorCodes.Conflict, ((Refusal)await FetchAsync("a", method: "POST", body: "x")).Code);
     }
 
@@ -267,7 +267,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     public async Task Challenge_paid_by_another_call_is_not_paid_again()
     {
         var asked = 0;
-        _server.Answer = request =>
+        _server.Handler = request =>
             request.Pays
                 ? PayServer.Ok("paid", PayServer.Receipt())
                 : PayServer.Challenge(Interlocked.Increment(ref asked) == 3 ? "other" : "same", TokenText, Soon);
@@ -275,38 +275,38 @@ public sealed class FetchActorTests : IAsyncLifetime
         Assert.Equal(FetchPayment.Paid, (await FetchedAsync("b")).Payment);
         Assert.Equal(3, asked);
         Assert.Equal(2, _server.Requests.Where(r => r.Pays).Select(r => Hex.Encode(NonceOf(r))).Distinct().Count());
-        await BudgetIsAsync(spent: 2000, reserved: 0);
+        await AssertBudgetAsync(spent: 2000, reserved: 0);
     }
 
     [Fact]
     public async Task Redirect_is_returned_and_not_followed()
     {
         await using var elsewhere = new PayServer();
-        _server.Answer = request => request.Pays ? PayServer.Response("307 Temporary Redirect", "", "Location: " + elsewhere.Url) : Challenge();
+        _server.Handler = request => request.Pays ? PayServer.Response("307 Temporary Redirect", "", "Location: " + elsewhere.Url) : Challenge();
         Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
         Assert.Empty(elsewhere.Requests);
-        _server.Answer = _ => PayServer.Response("302 Found", "", "Location: " + elsewhere.Url);
-        Assert.Equal((302, elsewhere.Url), (await FetchedAsync("b")) is var told ? (told.Status, told.Headers["location"]) : default);
+        _server.Handler = _ => PayServer.Response("302 Found", "", "Location: " + elsewhere.Url);
+        Assert.Equal((302, elsewhere.Url), (await FetchedAsync("b")) is var response ? (response.Status, response.Headers["location"]) : default);
     }
 
     [Fact]
     public async Task Payment_over_the_budget_or_the_maximum_price_is_not_signed()
     {
-        _server.Answer = request => request.Pays ? PayServer.Ok("paid") : Challenge("20000");
+        _server.Handler = request => request.Pays ? PayServer.Ok("paid") : Challenge("20000");
         Assert.Equal(ErrorCodes.BudgetExceeded, ((Refusal)await FetchAsync("a", maxPrice: 20_000)).Code);
         Assert.Equal(ErrorCodes.PaymentRequired, ((Refusal)await FetchAsync("a", maxPrice: 19_999)).Code);
         Assert.Equal(ErrorCodes.SessionNotFound, ((Refusal)await FetchAsync("a", session: "none")).Code);
         Assert.Empty(_server.Credentials);
-        await BudgetIsAsync(spent: 0, reserved: 0);
+        await AssertBudgetAsync(spent: 0, reserved: 0);
     }
 
     [Fact]
     public async Task Served_response_with_a_failed_settlement_stays_reserved()
     {
         var failed = "PAYMENT-RESPONSE: " + Convert.ToBase64String("""{"success":false,"errorReason":"x"}"""u8);
-        _server.Answer = request => request.Pays ? PayServer.Ok("served", failed) : Challenge();
-        Assert.Equal(("served", FetchPayment.Pending), (await FetchedAsync("a")) is var told ? (told.Body, told.Payment) : default);
-        await BudgetIsAsync(spent: 0, reserved: 1000);
+        _server.Handler = request => request.Pays ? PayServer.Ok("served", failed) : Challenge();
+        Assert.Equal(("served", FetchPayment.Pending), (await FetchedAsync("a")) is var response ? (response.Body, response.Payment) : default);
+        await AssertBudgetAsync(spent: 0, reserved: 1000);
     }
 
     [Fact]
@@ -361,7 +361,7 @@ public sealed class FetchActorTests : IAsyncLifetime
 
     private Task<SessionView> SessionAsync() => Sessions.Ask<SessionView>(new SessionCommands.Get(new SessionId(Session)), EngineFixture.Timeout);
 
-    private async Task BudgetIsAsync(ulong spent, ulong reserved)
+    private async Task AssertBudgetAsync(ulong spent, ulong reserved)
     {
         var budget = (await SessionAsync()).Budget;
         Assert.Equal((spent, reserved), (budget.Spent.MicroUnits, budget.Reserved.MicroUnits));
@@ -369,11 +369,11 @@ public sealed class FetchActorTests : IAsyncLifetime
 
     // After a restart, the session resolves its reservations automatically, some time after it is activated.
     private Task EventuallyAsync(ulong spent, ulong reserved) =>
-        Eventually.SeenAsync(SessionAsync, session => (session.Budget.Spent.MicroUnits, session.Budget.Reserved.MicroUnits) == (spent, reserved));
+        Eventually.PollAsync(SessionAsync, session => (session.Budget.Spent.MicroUnits, session.Budget.Reserved.MicroUnits) == (spent, reserved));
 
-    private Task LookAsync() => Fetches.Ask<AuthorizationsChecked>(new CheckAuthorizations(), EngineFixture.Timeout);
+    private Task CheckAuthorizationsAsync() => Fetches.Ask<AuthorizationsChecked>(new CheckAuthorizations(), EngineFixture.Timeout);
 
-    private static byte[] NonceOf(Received request) => Read(request.Credential["payload"]!).Nonce.ToArray();
+    private static byte[] NonceOf(ReceivedRequest request) => Read(request.Credential["payload"]!).Nonce.ToArray();
 
     private static TransferAuthorization Read(System.Text.Json.Nodes.JsonNode payload) =>
         new(

@@ -22,7 +22,7 @@ public class FetchStateTests
         {
             var key = "k" + ((move >> 5) & 3);
             var last = state.Calls.GetValueOrDefault(key, []) is [.., var some] ? some : null;
-            IFetchEvent? happened = (move & 7) switch
+            IFetchEvent? evt = (move & 7) switch
             {
                 0 or 1 => state.Decide(key, "f", now) switch
                 {
@@ -45,11 +45,11 @@ public class FetchStateTests
                 now += TimeSpan.FromMinutes(2);
             }
 
-            if (happened is not null && state.Accepts(happened))
+            if (evt is not null && state.Accepts(evt))
             {
-                state = state.Apply(happened);
-                var id = $"{happened.Key}/{happened.Number}";
-                var outcome = state.Find(happened.Key, happened.Number)!.Outcome;
+                state = state.Apply(evt);
+                var id = $"{evt.Key}/{evt.Number}";
+                var outcome = state.Find(evt.Key, evt.Number)!.Outcome;
                 Assert.False(outcomes.TryGetValue(id, out var before) && before is FetchOutcome.Paid or FetchOutcome.Unused);
                 outcomes[id] = outcome;
             }

@@ -9,7 +9,7 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Tests.Micropayments.Fetch;
 
 /// <summary>An HTTP request as the server received it.</summary>
-internal sealed record Received(string Line, IReadOnlyDictionary<string, string> Headers, string Body)
+internal sealed record ReceivedRequest(string Line, IReadOnlyDictionary<string, string> Headers, string Body)
 {
     /// <summary>The request's MPP credential, or null if it has none.</summary>
     public string? Mpp =>
@@ -39,10 +39,10 @@ internal sealed class PayServer : IAsyncDisposable
     }
 
     /// <summary>The function that returns the response to a request, or null to drop the connection.</summary>
-    public Func<Received, string?> Answer { get; set; } = _ => Ok("free");
+    public Func<ReceivedRequest, string?> Handler { get; set; } = _ => Ok("free");
 
     /// <summary>All requests received.</summary>
-    public ConcurrentQueue<Received> Requests { get; } = new();
+    public ConcurrentQueue<ReceivedRequest> Requests { get; } = new();
 
     /// <summary>The credentials received, in order.</summary>
     public IReadOnlyList<string> Credentials => [.. Requests.Where(r => r.Pays).Select(r => r.Mpp ?? r.X402!)];
@@ -180,12 +180,12 @@ internal sealed class PayServer : IAsyncDisposable
                 while (await ReadAsync(stream) is { } request)
                 {
                     Requests.Enqueue(request);
-                    if (Answer(request) is not { } answer)
+                    if (Handler(request) is not { } response)
                     {
                         return;
                     }
 
-                    await stream.WriteAsync(Encoding.UTF8.GetBytes(answer), _stop.Token);
+                    await stream.WriteAsync(Encoding.UTF8.GetBytes(response), _stop.Token);
                 }
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
@@ -195,7 +195,7 @@ internal sealed class PayServer : IAsyncDisposable
         }
     }
 
-    private async Task<Received?> ReadAsync(NetworkStream stream)
+    private async Task<ReceivedRequest?> ReadAsync(NetworkStream stream)
     {
         var head = new List<byte>();
         var one = new byte[1];
@@ -213,6 +213,6 @@ internal sealed class PayServer : IAsyncDisposable
         var headers = lines.Skip(1).Select(l => l.Split(':', 2)).ToDictionary(h => h[0].ToLowerInvariant(), h => h[1].Trim());
         var body = new byte[int.Parse(headers.GetValueOrDefault("content-length", "0"), System.Globalization.CultureInfo.InvariantCulture)];
         await stream.ReadExactlyAsync(body, _stop.Token);
-        return new Received(lines[0], headers, Encoding.UTF8.GetString(body));
+        return new ReceivedRequest(lines[0], headers, Encoding.UTF8.GetString(body));
     }
 }

@@ -37,8 +37,8 @@ public sealed class StripePaymentTests : IAsyncLifetime
             options => options with { Stripe = new StripeOptions(Key, "pm_1", new Uri(new Uri(_stripe.Url), "/")) }
         );
         await Sessions.Ask<SessionView>(new SessionCommands.Begin(Session, null, Amount.MicroUsdc(1_000_000), null), EngineFixture.Timeout);
-        _shop.Answer = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt("pi_1")) : Challenge();
-        _stripe.Answer = Stripe;
+        _shop.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt("pi_1")) : Challenge();
+        _stripe.Handler = Stripe;
     }
 
     public async Task DisposeAsync()
@@ -56,7 +56,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
             (200, FetchPayment.Paid, "stripe", "profile_1", "pi_1", 500_000UL),
             (paid.Status, paid.Payment, paid.Receipt!.Wire, paid.Receipt.Payee, paid.Receipt.Reference, paid.Receipt.Amount.MicroUnits)
         );
-        await BudgetIsAsync(spent: 500_000, reserved: 0);
+        await AssertBudgetAsync(spent: 500_000, reserved: 0);
 
         var minted = Assert.Single(_stripe.Requests);
         Assert.Equal("POST /v1/shared_payment/issued_tokens HTTP/1.1", minted.Line);
@@ -79,46 +79,46 @@ public sealed class StripePaymentTests : IAsyncLifetime
     [Fact]
     public async Task No_token_is_created_for_a_price_above_the_maximum()
     {
-        var dear = Assert.IsType<Refusal>(await FetchAsync("a", maxPrice: 499_999));
-        Assert.Equal(ErrorCodes.PaymentRequired, dear.Code);
+        var refusal = Assert.IsType<Refusal>(await FetchAsync("a", maxPrice: 499_999));
+        Assert.Equal(ErrorCodes.PaymentRequired, refusal.Code);
         Assert.Empty(_stripe.Requests);
     }
 
     [Fact]
     public async Task Failed_token_creation_costs_nothing_and_the_error_redacts_the_api_key()
     {
-        _stripe.Answer = _ => PayServer.Response("401 Unauthorized", $$$"""{"error":{"message":"Invalid API Key provided: {{{Key}}}"}}""");
+        _stripe.Handler = _ => PayServer.Response("401 Unauthorized", $$$"""{"error":{"message":"Invalid API Key provided: {{{Key}}}"}}""");
         var refused = Assert.IsType<Refusal>(await FetchAsync("a"));
         Assert.Contains("Invalid API Key provided: ***", refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain(_shop.Requests, r => r.Pays);
-        await BudgetIsAsync(spent: 0, reserved: 0);
+        await AssertBudgetAsync(spent: 0, reserved: 0);
 
-        _stripe.Answer = Stripe;
+        _stripe.Handler = Stripe;
         Assert.Equal(FetchPayment.Paid, Assert.IsType<FetchResponse>(await FetchAsync("a")).Payment);
     }
 
     [Fact]
     public async Task Same_token_is_resent_after_a_lost_response_and_a_restart()
     {
-        _shop.Answer = request => request.Pays ? null : Challenge();
+        _shop.Handler = request => request.Pays ? null : Challenge();
         Assert.Equal(ErrorCodes.PaymentPending, Assert.IsType<Refusal>(await FetchAsync("a")).Code);
-        await BudgetIsAsync(spent: 0, reserved: 500_000);
+        await AssertBudgetAsync(spent: 0, reserved: 500_000);
         await _engine.RestartAsync();
-        _shop.Answer = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt("pi_1")) : Challenge();
+        _shop.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt("pi_1")) : Challenge();
         Assert.Equal(FetchPayment.Paid, Assert.IsType<FetchResponse>(await FetchAsync("a")).Payment);
         Assert.Equal(2, _shop.Credentials.Count);
         Assert.Single(_shop.Credentials.Distinct());
         Assert.Single(_tokens);
-        await BudgetIsAsync(spent: 500_000, reserved: 0);
+        await AssertBudgetAsync(spent: 500_000, reserved: 0);
     }
 
     [Fact]
     public async Task Refused_token_is_revoked_and_its_amount_is_released_immediately()
     {
-        _shop.Answer = _ => Challenge();
+        _shop.Handler = _ => Challenge();
         Assert.Equal((402, FetchPayment.Refused), Assert.IsType<FetchResponse>(await FetchAsync("a")) is var no ? (no.Status, no.Payment) : default);
         Assert.Equal("revoked", _tokens["spt_1"]);
-        await BudgetIsAsync(spent: 0, reserved: 0);
+        await AssertBudgetAsync(spent: 0, reserved: 0);
     }
 
     [Theory]
@@ -128,14 +128,14 @@ public sealed class StripePaymentTests : IAsyncLifetime
     [InlineData("", 0)]
     public async Task Payment_without_a_response_is_resolved_by_Stripe_after_the_token_expires(string reason, ulong spent)
     {
-        _shop.Answer = request => request.Pays ? null : Challenge();
+        _shop.Handler = request => request.Pays ? null : Challenge();
         await FetchAsync("a");
-        await LookAsync();
-        await BudgetIsAsync(spent: 0, reserved: 500_000);
+        await CheckAuthorizationsAsync();
+        await AssertBudgetAsync(spent: 0, reserved: 500_000);
         _tokens["spt_1"] = reason;
         _time.Advance(TimeSpan.FromMinutes(8));
-        await LookAsync();
-        await BudgetIsAsync(spent, reserved: 0);
+        await CheckAuthorizationsAsync();
+        await AssertBudgetAsync(spent, reserved: 0);
     }
 
     [Theory]
@@ -143,13 +143,13 @@ public sealed class StripePaymentTests : IAsyncLifetime
     [InlineData("spt_2", "spt_1")]
     public async Task Token_unknown_to_Stripe_does_not_block_checking_other_tokens(string unknown, string ended)
     {
-        _shop.Answer = request => request.Pays ? null : Challenge();
+        _shop.Handler = request => request.Pays ? null : Challenge();
         await FetchAsync("a");
         await FetchAsync("b");
         (_tokens[unknown], _tokens[ended]) = ("unknown", "expired");
         _time.Advance(TimeSpan.FromMinutes(8));
-        await LookAsync();
-        await BudgetIsAsync(spent: 0, reserved: 500_000);
+        await CheckAuthorizationsAsync();
+        await AssertBudgetAsync(spent: 0, reserved: 500_000);
     }
 
     [Fact]
@@ -158,7 +158,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
         var left = FetchStateTests.Signed("a", 1, 1, _time.GetUtcNow()) with { Wire = "stripe", ChainId = 0, Credential = "" };
         Assert.True(Assert.IsType<Authorization>(await Fetches.Ask<object>(new PersistFetchEvent(left), EngineFixture.Timeout)).IsOpen);
         await _engine.RestartAsync();
-        await LookAsync();
+        await CheckAuthorizationsAsync();
         var known = await Fetches.Ask<object>(new PersistFetchEvent(new FetchEvents.Refused("a", 1)), EngineFixture.Timeout);
         Assert.Equal(FetchOutcome.Unused, Assert.IsType<Authorization>(known).Outcome);
         Assert.Empty(_stripe.Requests);
@@ -172,7 +172,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
         PayServer.Response("402 Payment Required", "{}", PayServer.StripeHeader($"c{Interlocked.Increment(ref _challenges)}", _time.GetUtcNow().AddMinutes(5)));
 
     // Each token maps to its deactivation reason. An empty string means that the token is active.
-    private string Stripe(Received request)
+    private string Stripe(ReceivedRequest request)
     {
         var path = request.Line.Split(' ')[1].Split('/');
         var id = path.Length > 4 ? path[4] : $"spt_{_tokens.Count + 1}";
@@ -206,9 +206,9 @@ public sealed class StripePaymentTests : IAsyncLifetime
             EngineFixture.Timeout
         );
 
-    private Task LookAsync() => Fetches.Ask<AuthorizationsChecked>(new CheckAuthorizations(), EngineFixture.Timeout);
+    private Task CheckAuthorizationsAsync() => Fetches.Ask<AuthorizationsChecked>(new CheckAuthorizations(), EngineFixture.Timeout);
 
-    private async Task BudgetIsAsync(ulong spent, ulong reserved)
+    private async Task AssertBudgetAsync(ulong spent, ulong reserved)
     {
         var budget = (await Sessions.Ask<SessionView>(new SessionCommands.Get(Session), EngineFixture.Timeout)).Budget;
         Assert.Equal((spent, reserved), (budget.Spent.MicroUnits, budget.Reserved.MicroUnits));

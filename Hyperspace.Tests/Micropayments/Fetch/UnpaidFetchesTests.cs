@@ -9,23 +9,23 @@ namespace Hyperspace.Tests.Micropayments.Fetch;
 /// <summary>Tests the tracking of unpaid requests that a session can later settle.</summary>
 public class UnpaidFetchesTests
 {
-    private static readonly Refusal TooDear = new(ErrorCodes.PaymentRequired, "");
+    private static readonly Refusal PriceTooHigh = new(ErrorCodes.PaymentRequired, "");
     private readonly UnpaidFetches _unpaid = new();
 
     [Fact]
     public void Last_unpaid_request_of_a_session_is_retained_until_it_is_paid()
     {
-        _unpaid.Record(Fetch("s", "a"), true, TooDear);
+        _unpaid.Record(Fetch("s", "a"), true, PriceTooHigh);
         _unpaid.Record(Fetch("s", "b"), true, new Refusal(ErrorCodes.BudgetExceeded, ""));
-        _unpaid.Record(Fetch("t", "c"), true, TooDear);
+        _unpaid.Record(Fetch("t", "c"), true, PriceTooHigh);
         Assert.Equal(("b", "c"), (Found("s"), Found("t")));
 
         // Neither the outcome of another request nor a lost response affects this request.
-        _unpaid.Record(Fetch("s", "d"), false, Answer(FetchPayment.None));
+        _unpaid.Record(Fetch("s", "d"), false, Response(FetchPayment.None));
         _unpaid.Record(Fetch("s", "b"), false, new Refusal(ErrorCodes.PaymentPending, ""));
         Assert.Equal("b", Found("s"));
 
-        _unpaid.Record(Fetch("s", "b"), true, Answer(FetchPayment.Paid));
+        _unpaid.Record(Fetch("s", "b"), true, Response(FetchPayment.Paid));
         Assert.Equal((null, "c"), (Found("s"), Found("t")));
     }
 
@@ -41,7 +41,7 @@ public class UnpaidFetchesTests
     {
         for (var i = 0; i <= FetchLimits.MaxUnpaidSessions; i++)
         {
-            _unpaid.Record(Fetch($"s{i}", "a"), true, TooDear);
+            _unpaid.Record(Fetch($"s{i}", "a"), true, PriceTooHigh);
         }
 
         Assert.Equal((null, "a"), (Found("s0"), Found("s1")));
@@ -50,16 +50,16 @@ public class UnpaidFetchesTests
     [Fact]
     public void Repeated_lookup_with_the_same_key_returns_the_same_request_after_it_is_paid()
     {
-        _unpaid.Record(Fetch("s", "a"), true, TooDear);
+        _unpaid.Record(Fetch("s", "a"), true, PriceTooHigh);
         var first = _unpaid.Find(new SessionId("s"), "k");
-        _unpaid.Record(Fetch("s", "a"), true, Answer(FetchPayment.Paid));
+        _unpaid.Record(Fetch("s", "a"), true, Response(FetchPayment.Paid));
         Assert.Same(first, _unpaid.Find(new SessionId("s"), "k"));
         Assert.Null(Found("s"));
     }
 
     private string? Found(string session) => (_unpaid.Find(new SessionId(session), Guid.NewGuid().ToString()) as FetchCommands.Fetch)?.IdempotencyKey;
 
-    private static FetchResponse Answer(FetchPayment payment) => new(200, new Dictionary<string, string>(), "", false, false, payment, null, "", TimeSpan.Zero);
+    private static FetchResponse Response(FetchPayment payment) => new(200, new Dictionary<string, string>(), "", false, false, payment, null, "", TimeSpan.Zero);
 
     private static FetchCommands.Fetch Fetch(string session, string key) =>
         new(new SessionId(session), "https://a", "GET", new Dictionary<string, string>(), null, Amount.MicroUsdc(1), key, TimeSpan.FromSeconds(1));

@@ -39,19 +39,19 @@ internal sealed class JournalFile : IDisposable
     public void Add(IEnumerable<(string PersistenceId, object Event)> events)
     {
         using var transaction = _connection.BeginTransaction();
-        foreach (var (id, happened) in events)
+        foreach (var (id, evt) in events)
         {
-            Add(id, happened);
+            Add(id, evt);
         }
 
         transaction.Commit();
     }
 
-    public void Add(string id, object happened)
+    public void Add(string id, object evt)
     {
-        var isLedgers = LedgerJournal.Format.Types.Contains(happened.GetType());
+        var isLedgers = LedgerJournal.Format.Types.Contains(evt.GetType());
         var format = isLedgers ? LedgerJournal.Format : ChannelJournal.Format;
-        Add(id, isLedgers ? SerializerIds.Ledger : SerializerIds.Micropayments, format.GetManifest(happened), format.ToBytes(happened));
+        Add(id, isLedgers ? SerializerIds.Ledger : SerializerIds.Micropayments, format.GetManifest(evt), format.ToBytes(evt));
     }
 
     public void Add(string id, int serializerId, string manifest, byte[] payload)

@@ -131,9 +131,9 @@ public sealed class LedgerActorTests : IAsyncLifetime
     public async Task Only_one_of_several_concurrent_requests_closes_the_round()
     {
         await TakeAsync(1);
-        var answers = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Ledger.Ask<object>(new LedgerCommands.CloseRound(), EngineFixture.Timeout)));
-        Assert.Single(answers.OfType<SettlementView>());
-        Assert.All(answers.OfType<Refusal>(), refusal => Assert.Equal(ErrorCodes.Conflict, refusal.Code));
+        var replies = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Ledger.Ask<object>(new LedgerCommands.CloseRound(), EngineFixture.Timeout)));
+        Assert.Single(replies.OfType<SettlementView>());
+        Assert.All(replies.OfType<Refusal>(), refusal => Assert.Equal(ErrorCodes.Conflict, refusal.Code));
         await UntilAsync(s => s.Local.Single().Published);
         Assert.Equal(2, _published.Count);
         Assert.True((await AskAsync<LedgerAudit>(new LedgerCommands.Audit(null))).Ok);
@@ -204,10 +204,10 @@ public sealed class LedgerActorTests : IAsyncLifetime
     private Task<LedgerStatement> StatementAsync(string account, int limit) =>
         AskAsync<LedgerStatement>(new LedgerCommands.GetStatement(account, null, 0, limit));
 
-    private async Task<T> AskAsync<T>(object question) => Assert.IsType<T>(await Ledger.Ask<object>(question, EngineFixture.Timeout));
+    private async Task<T> AskAsync<T>(object query) => Assert.IsType<T>(await Ledger.Ask<object>(query, EngineFixture.Timeout));
 
     private Task<LedgerSettlements> UntilAsync(Func<LedgerSettlements, bool> holds) =>
-        Eventually.SeenAsync(
+        Eventually.PollAsync(
             () =>
             {
                 // The ledger's timers fire only when the fake clock advances.

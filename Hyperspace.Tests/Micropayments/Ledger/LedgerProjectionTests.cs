@@ -17,7 +17,7 @@ public class LedgerProjectionTests
     public void Projection_produces_the_same_tables_for_any_page_sizes_and_interruptions(Move[] moves, byte[] pages)
     {
         using var journal = new JournalFile();
-        var peer = TwoPeers.After([.. moves, Move.Pay, Move.Arrive, Move.AnswerReaches]).A;
+        var peer = TwoPeers.After([.. moves, Move.Pay, Move.Arrive, Move.DeliverResponses]).A;
         journal.Add(peer.Journal);
         journal.Add("ledger", new LedgerEvents.RoundClosed(5_000, 3, [new RoundLine("q", "USDC", 1, 2)]));
         var whole = Path.Combine(journal.Directory, "whole.db");
@@ -203,7 +203,7 @@ public class LedgerProjectionTests
 
         using var file = LedgerFile.Open(Path.Combine(journal.Directory, LedgerFile.FileName), out _);
         foreach (
-            var (tamper, undo, told) in new[]
+            var (tamper, undo, expected) in new[]
             {
                 (
                     "UPDATE lines SET amount = '11' WHERE account = 'income' AND id < 3 * 1048576",
@@ -228,7 +228,7 @@ public class LedgerProjectionTests
             file.Execute(tamper);
             var found = Audit(journal, ledger);
             Assert.False(found.Ok);
-            Assert.Contains(found.Differences, d => d.Contains(told, StringComparison.Ordinal));
+            Assert.Contains(found.Differences, d => d.Contains(expected, StringComparison.Ordinal));
             file.Execute(undo);
             Assert.True(Audit(journal, ledger).Ok);
         }

@@ -57,13 +57,13 @@ public class PostingsTests
     public void Amount_that_a_payee_holds_beyond_its_report_is_owed_and_posted_to_the_channel()
     {
         var peer = new TwoPeers.Peer(ChannelPair.Payer);
-        void Happened(object e) => peer.Journal.Add(("payer-channel-" + ChannelPair.Key, e));
-        Happened(new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), ChannelPair.Terms));
-        Happened(new PayerChannelEvents.Confirmed());
-        Happened(new PayerChannelEvents.VoucherIssued("a", 100, 100));
-        Happened(new PayerChannelEvents.Resolved("a", Accepted: false));
-        Happened(new PayerChannelEvents.VoucherIssued("b", 30, 30));
-        Happened(new PayerChannelEvents.Resolved("b", Accepted: true, HeldMicro: 100));
+        void PersistEvent(object e) => peer.Journal.Add(("payer-channel-" + ChannelPair.Key, e));
+        PersistEvent(new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), ChannelPair.Terms));
+        PersistEvent(new PayerChannelEvents.Confirmed());
+        PersistEvent(new PayerChannelEvents.VoucherIssued("a", 100, 100));
+        PersistEvent(new PayerChannelEvents.Resolved("a", Accepted: false));
+        PersistEvent(new PayerChannelEvents.VoucherIssued("b", 30, 30));
+        PersistEvent(new PayerChannelEvents.Resolved("b", Accepted: true, HeldMicro: 100));
         var books = Fold(peer);
         Assert.Equal(-100, books.Balance(Account.Peer(ChannelPair.Payee.PeerId.ToString())));
         Assert.Equal(30, books.Balance(Account.Expense));
@@ -133,17 +133,17 @@ public class PostingsTests
         var (terms, payee) = (ChannelPair.Terms, ChannelPair.Payee.PeerId.ToString());
         var (wallet, escrow) = (Account.Wallet(terms.ChainId, terms.Token.Span), Account.Escrow(terms.ChainId, terms.Escrow.Span));
         var peer = new TwoPeers.Peer(ChannelPair.Payer);
-        void Happened(object e) => peer.Journal.Add(("payer-channel-" + ChannelPair.Key, e));
-        Happened(new PayerChannelEvents.Proposed(payee, terms, Funded: true));
+        void PersistEvent(object e) => peer.Journal.Add(("payer-channel-" + ChannelPair.Key, e));
+        PersistEvent(new PayerChannelEvents.Proposed(payee, terms, Funded: true));
         Assert.Equal(0, Fold(peer).Balance(escrow));
-        Happened(new PayerChannelEvents.Confirmed());
-        Happened(new PayerChannelEvents.TopUpBegun(1_500));
-        Happened(new PayerChannelEvents.TopUpEnded(1_500));
+        PersistEvent(new PayerChannelEvents.Confirmed());
+        PersistEvent(new PayerChannelEvents.TopUpBegun(1_500));
+        PersistEvent(new PayerChannelEvents.TopUpEnded(1_500));
         Assert.Equal((-1_500, 1_500), ((int)Fold(peer).Balance(wallet), (int)Fold(peer).Balance(escrow)));
-        Happened(new PayerChannelEvents.VoucherIssued("a", 100, 100, new SessionId("ses_1"), "a memo"));
-        Happened(new PayerChannelEvents.Resolved("a", Accepted: true));
-        Happened(new PayerChannelEvents.ClosingBegun());
-        Happened(new PayerChannelEvents.Closed(100, 1_400));
+        PersistEvent(new PayerChannelEvents.VoucherIssued("a", 100, 100, new SessionId("ses_1"), "a memo"));
+        PersistEvent(new PayerChannelEvents.Resolved("a", Accepted: true));
+        PersistEvent(new PayerChannelEvents.ClosingBegun());
+        PersistEvent(new PayerChannelEvents.Closed(100, 1_400));
         var books = Fold(peer);
         Assert.Equal(
             (-100, 0, 0, 100),
@@ -157,13 +157,13 @@ public class PostingsTests
     {
         var books = new Books();
         var (at, hash) = (DateTimeOffset.UnixEpoch, new byte[32]);
-        void Happened(object e) => books.Post("chain-transactions", e);
-        Happened(new ChainEvents.Submitted("a", 5, default, default, at));
-        Happened(new ChainEvents.Submitted("b", 6, default, default, at));
-        Happened(new ChainEvents.Submitted("c", 5, default, default, at));
-        Happened(new ChainEvents.Executed("b", hash, Succeeded: false, 1, hash, 21_000, BigInteger.Pow(10, 20), at));
-        Happened(new ChainEvents.Executed("a", hash, Succeeded: true, 1, hash, 21_000, 7, at));
-        Happened(new ChainEvents.Rejected("c", "no", at));
+        void PersistEvent(object e) => books.Post("chain-transactions", e);
+        PersistEvent(new ChainEvents.Submitted("a", 5, default, default, at));
+        PersistEvent(new ChainEvents.Submitted("b", 6, default, default, at));
+        PersistEvent(new ChainEvents.Submitted("c", 5, default, default, at));
+        PersistEvent(new ChainEvents.Executed("b", hash, Succeeded: false, 1, hash, 21_000, BigInteger.Pow(10, 20), at));
+        PersistEvent(new ChainEvents.Executed("a", hash, Succeeded: true, 1, hash, 21_000, 7, at));
+        PersistEvent(new ChainEvents.Rejected("c", "no", at));
         Assert.Equal(7, books.Balance(Account.Gas(5), Entry.Wei));
         Assert.Equal(-7, books.Balance(Account.Wallet(5), Entry.Wei));
         Assert.Equal((Int128)BigInteger.Pow(10, 20), books.Balance(Account.Gas(6), Entry.Wei));
@@ -177,14 +177,14 @@ public class PostingsTests
         var (books, token) = (new Books(), Enumerable.Repeat((byte)3, 20).ToArray());
         ChargeAuthorization Signed(string nonce, ulong micro) =>
             new(5, Hex.Encode(token), "0x" + new string('a', 40), "0x" + new string('b', 40), Amount.MicroUsdc(micro), 0, 9, nonce, "0x");
-        void Happened(object e) => books.Post("charge-0xaaaa:USDC", e);
-        Happened(new ChargedPayerEvents.Listed(new PayerKey("0xaaaa:USDC")));
-        Happened(new ChargeEvents.Accepted(Signed("0x01", 100), "f", null, DateTimeOffset.UnixEpoch));
-        Happened(new ChargeEvents.Accepted(Signed("0x02", 30), "f", null, DateTimeOffset.UnixEpoch));
-        Happened(new ChargeEvents.Settled(Signed("0x01", 100).PaymentId, "0xabc", "77"));
-        Happened(new ChargeEvents.Served(Signed("0x01", 100).PaymentId, 200, "h"));
-        Happened(new ChargeEvents.Failed(Signed("0x02", 30).PaymentId, "no funds"));
-        Happened(new ChargeEvents.Retried(Signed("0x02", 30).PaymentId));
+        void PersistEvent(object e) => books.Post("charge-0xaaaa:USDC", e);
+        PersistEvent(new ChargedPayerEvents.Listed(new PayerKey("0xaaaa:USDC")));
+        PersistEvent(new ChargeEvents.Accepted(Signed("0x01", 100), "f", null, DateTimeOffset.UnixEpoch));
+        PersistEvent(new ChargeEvents.Accepted(Signed("0x02", 30), "f", null, DateTimeOffset.UnixEpoch));
+        PersistEvent(new ChargeEvents.Settled(Signed("0x01", 100).PaymentId, "0xabc", "77"));
+        PersistEvent(new ChargeEvents.Served(Signed("0x01", 100).PaymentId, 200, "h"));
+        PersistEvent(new ChargeEvents.Failed(Signed("0x02", 30).PaymentId, "no funds"));
+        PersistEvent(new ChargeEvents.Retried(Signed("0x02", 30).PaymentId));
         var payer = Account.Peer("eip155:5:0x" + new string('a', 40));
         Assert.Equal((100, 30, -130), ((int)books.Balance(Account.Wallet(5, token)), (int)books.Balance(payer), (int)books.Balance(Account.Income)));
         Assert.Null(Postings.FromEvent("charge-0xaaaa:USDC", null, new ChargeEvents.Settled("never accepted", "0xabc", "77")));
@@ -194,7 +194,7 @@ public class PostingsTests
     public void Fetch_authorization_is_charged_to_the_session_unless_it_expires_unused()
     {
         var (books, token, payee) = (new Books(), new byte[20], Enumerable.Repeat((byte)7, 20).ToArray());
-        void Happened(object e) => books.Post("fetches", e);
+        void PersistEvent(object e) => books.Post("fetches", e);
         FetchEvents.Authorized Signed(string key, int number, string session) =>
             new(
                 key,
@@ -216,14 +216,14 @@ public class PostingsTests
                 "secret",
                 0
             );
-        Happened(Signed("k", 1, "ses_1"));
-        Happened(Signed("k", 2, "ses_1"));
-        Happened(Signed("l", 1, ""));
-        Happened(new FetchEvents.Refused("k", 1));
+        PersistEvent(Signed("k", 1, "ses_1"));
+        PersistEvent(Signed("k", 2, "ses_1"));
+        PersistEvent(Signed("l", 1, ""));
+        PersistEvent(new FetchEvents.Refused("k", 1));
         Assert.Equal(-120, books.Balance(Account.Peer(Account.FormatAccountId(5, payee))));
-        Happened(new FetchEvents.Paid("k", 2, "0xabc"));
-        Happened(new FetchEvents.Paid("l", 1, null));
-        Happened(new FetchEvents.Unused("k", 1));
+        PersistEvent(new FetchEvents.Paid("k", 2, "0xabc"));
+        PersistEvent(new FetchEvents.Paid("l", 1, null));
+        PersistEvent(new FetchEvents.Unused("k", 1));
         Assert.Equal(0, books.Balance(Account.Peer(Account.FormatAccountId(5, payee))));
         Assert.Equal(
             (40, 40, -80),
@@ -275,13 +275,13 @@ public class PostingsTests
     public void Stream_is_owed_at_its_signed_amount_until_its_cost_is_known()
     {
         var peer = new TwoPeers.Peer(ChannelPair.Payer);
-        void Happened(object e) => peer.Journal.Add(("payer-channel-" + ChannelPair.Key, e));
-        Happened(new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), ChannelPair.Terms));
-        Happened(new PayerChannelEvents.Confirmed());
-        Happened(new PayerChannelEvents.VoucherIssued("s", 100, 100, new SessionId("ses_1")));
-        Happened(new PayerChannelEvents.VoucherRaised("s", 100, 200));
+        void PersistEvent(object e) => peer.Journal.Add(("payer-channel-" + ChannelPair.Key, e));
+        PersistEvent(new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), ChannelPair.Terms));
+        PersistEvent(new PayerChannelEvents.Confirmed());
+        PersistEvent(new PayerChannelEvents.VoucherIssued("s", 100, 100, new SessionId("ses_1")));
+        PersistEvent(new PayerChannelEvents.VoucherRaised("s", 100, 200));
         Assert.Equal(-200, Fold(peer).Balance(Account.Peer(ChannelPair.Payee.PeerId.ToString())));
-        Happened(new PayerChannelEvents.Resolved("s", Accepted: true, CostMicro: 130));
+        PersistEvent(new PayerChannelEvents.Resolved("s", Accepted: true, CostMicro: 130));
         var payer = Fold(peer);
         var payee = Fold(
             Payee(
@@ -378,9 +378,9 @@ public class PostingsTests
     private static Books Fold(TwoPeers.Peer peer)
     {
         var books = new Books();
-        foreach (var (id, happened) in peer.Journal)
+        foreach (var (id, evt) in peer.Journal)
         {
-            foreach (var one in happened is ChannelBatch batch ? batch.Events : [happened])
+            foreach (var one in evt is ChannelBatch batch ? batch.Events : [evt])
             {
                 books.Post(id, one);
             }
@@ -396,10 +396,10 @@ public class PostingsTests
 
         public Int128 Balance(Account account, Currency? currency = null) => _balances.GetValueOrDefault((account, currency ?? Currency.Usdc));
 
-        public void Post(string id, object happened)
+        public void Post(string id, object evt)
         {
-            var bookId = Postings.GetBookId(id, happened);
-            var posting = Postings.FromEvent(id, _known.GetValueOrDefault(bookId), happened);
+            var bookId = Postings.GetBookId(id, evt);
+            var posting = Postings.FromEvent(id, _known.GetValueOrDefault(bookId), evt);
             Assert.NotNull(posting);
             _known[bookId] = posting.Book;
             if (posting.Closed is { } closed)

@@ -127,21 +127,21 @@ public class SettlementRecordsTests
     [Fact]
     public void Settlements_agree_when_one_is_the_negative_of_the_other()
     {
-        SettlementView Says(string who, string about, long net, long position) =>
-            new(who, "r", [new SettlementLineView(about, new LedgerAmount($"{net}", "USDC"), new LedgerAmount($"{position}", "USDC"))], true);
+        SettlementView Report(string author, string about, long net, long position) =>
+            new(author, "r", [new SettlementLineView(about, new LedgerAmount($"{net}", "USDC"), new LedgerAmount($"{position}", "USDC"))], true);
         Assert.Equal(
             [new SettlementPair("r", "a", "b", new("5", "USDC"), new("-5", "USDC"), true, true)],
-            SettlementTable.Compare([Says("a", "b", 5, 9), Says("b", "a", -5, -9)])
+            SettlementTable.Compare([Report("a", "b", 5, 9), Report("b", "a", -5, -9)])
         );
         Assert.Equal(
             [new SettlementPair("r", "a", "b", new("5", "USDC"), new("-4", "USDC"), false, true)],
-            SettlementTable.Compare([Says("a", "b", 5, 9), Says("b", "a", -4, -9)])
+            SettlementTable.Compare([Report("a", "b", 5, 9), Report("b", "a", -4, -9)])
         );
         Assert.Equal(
             [new SettlementPair("r", "a", "b", new("5", "USDC"), null, false, false)],
-            SettlementTable.Compare([Says("a", "b", 5, 9), Says("b", "c", 1, 1)])
+            SettlementTable.Compare([Report("a", "b", 5, 9), Report("b", "c", 1, 1)])
         );
-        Assert.Empty(SettlementTable.Compare([Says("a", "b", 5, 9)]));
+        Assert.Empty(SettlementTable.Compare([Report("a", "b", 5, 9)]));
     }
 
     [Property]

@@ -14,10 +14,10 @@ namespace Hyperspace.Tests.Micropayments.Ledger;
 public enum Move
 {
     Pay,
-    PayDear,
+    PayLarge,
     Arrive,
     Lose,
-    AnswerReaches,
+    DeliverResponses,
     AskPayee,
     PayBack,
     ArriveBack,
@@ -25,7 +25,7 @@ public enum Move
     OpenAnother,
     Close,
     Fail,
-    HearOfRefunds,
+    DeliverRefunds,
     CloseReplaced,
 }
 
@@ -62,7 +62,7 @@ internal sealed class TwoPeers
     {
         switch (move)
         {
-            case Move.Pay or Move.PayDear:
+            case Move.Pay or Move.PayLarge:
                 _there.Pay(move == Move.Pay ? 7UL : 300UL);
                 break;
             case Move.Arrive:
@@ -71,8 +71,8 @@ internal sealed class TwoPeers
             case Move.Lose:
                 _there.Lose();
                 break;
-            case Move.AnswerReaches:
-                _there.Answer();
+            case Move.DeliverResponses:
+                _there.Respond();
                 break;
             case Move.AskPayee:
                 _there.AskPayee();
@@ -82,7 +82,7 @@ internal sealed class TwoPeers
                 break;
             case Move.ArriveBack:
                 _back.Arrive();
-                _back.Answer();
+                _back.Respond();
                 break;
             case Move.AskPayeeBack:
                 _back.AskPayee();
@@ -99,8 +99,8 @@ internal sealed class TwoPeers
             case Move.CloseReplaced:
                 _there.CloseReplaced();
                 break;
-            case Move.HearOfRefunds:
-                _there.HearOfRefunds();
+            case Move.DeliverRefunds:
+                _there.DeliverRefunds();
                 break;
         }
     }
@@ -111,7 +111,7 @@ internal sealed class TwoPeers
         foreach (var lane in (Lane[])[_there, _back])
         {
             lane.AskPayee();
-            lane.HearOfRefunds();
+            lane.DeliverRefunds();
         }
     }
 
@@ -138,7 +138,7 @@ internal sealed class TwoPeers
         private readonly PaymentTerms _terms;
         private readonly ChannelKey _key;
         private readonly List<PayeeChannelCommands.Accept> _network = [];
-        private readonly List<(string RequestId, bool Accepted)> _answers = [];
+        private readonly List<(string RequestId, bool Accepted)> _responses = [];
         private readonly List<PayeeChannelCommands.Accept> _running = [];
         private readonly List<CallRefund> _refunds = [];
         private int _requests;
@@ -164,7 +164,7 @@ internal sealed class TwoPeers
                 return;
             }
 
-            Happened(issue.Event);
+            PersistEvent(issue.Event);
             var voucher = new VoucherSigner(_payer.Identity.Wallet).Sign(Payer.Terms!, issue.Event.CumulativeMicro);
             _network.Add(new PayeeChannelCommands.Accept(ChannelId, _payer.PayerId, pay.RequestId, voucher, pay.Price));
         }
@@ -175,8 +175,8 @@ internal sealed class TwoPeers
             {
                 _network.RemoveAt(0);
                 var decision = _payee.Receiving[accept.ChannelId].Decide(accept);
-                Happened(accept.ChannelId.Value, decision);
-                _answers.Add((accept.RequestId, decision.Reply is VoucherAccepted));
+                PersistEvent(accept.ChannelId.Value, decision);
+                _responses.Add((accept.RequestId, decision.Reply is VoucherAccepted));
                 if (decision.Reply is VoucherAccepted)
                 {
                     _running.Add(accept);
@@ -200,7 +200,7 @@ internal sealed class TwoPeers
                 var decision = _payee
                     .Receiving[failed.ChannelId]
                     .Decide(new PayeeChannelCommands.Refund(failed.ChannelId, _payer.PayerId, failed.RequestId, failed.Price, refund.ToByteArray()));
-                Happened(failed.ChannelId.Value, decision);
+                PersistEvent(failed.ChannelId.Value, decision);
                 if (decision.Reply is CallRefunded)
                 {
                     _refunds.Add(refund);
@@ -208,14 +208,14 @@ internal sealed class TwoPeers
             }
         }
 
-        public void HearOfRefunds()
+        public void DeliverRefunds()
         {
-            Answer();
+            Respond();
             foreach (var refund in _refunds)
             {
                 if (Payer.Decide(refund, refund.ToByteString(), SessionId.FromNullable(refund.RequestId.Length % 2 == 0 ? "ses_1" : null)) is { } refunded)
                 {
-                    Happened(refunded);
+                    PersistEvent(refunded);
                 }
             }
         }
@@ -228,17 +228,17 @@ internal sealed class TwoPeers
             }
         }
 
-        public void Answer()
+        public void Respond()
         {
-            foreach (var (requestId, accepted) in _answers)
+            foreach (var (requestId, accepted) in _responses)
             {
                 if (Payer.Resolve(requestId, accepted) is { } resolved)
                 {
-                    Happened(resolved);
+                    PersistEvent(resolved);
                 }
             }
 
-            _answers.Clear();
+            _responses.Clear();
         }
 
         /// <summary>Queries the payee for the outcome of every in-flight payment. The payee voids any payment that it has not received.</summary>
@@ -247,8 +247,8 @@ internal sealed class TwoPeers
             foreach (var requestId in Payer.InFlight.Keys.Order(StringComparer.Ordinal).ToList())
             {
                 var decision = _payee.Receiving[ChannelId].Decide(new PayeeChannelCommands.Resolve(ChannelId, _payer.PayerId, requestId));
-                Happened(ChannelId.Value, decision);
-                Happened(Payer.Resolve(requestId, ((PayeeChannelView)decision.Reply).RequestPaid)!);
+                PersistEvent(ChannelId.Value, decision);
+                PersistEvent(Payer.Resolve(requestId, ((PayeeChannelView)decision.Reply).RequestPaid)!);
             }
         }
 
@@ -261,22 +261,22 @@ internal sealed class TwoPeers
 
             var salt = new byte[32];
             salt[0] = _salt++;
-            Happened(PayerChannelState.Propose(Request(1), _payer.Identity.Wallet.Address.Span, salt, 500));
+            PersistEvent(PayerChannelState.Propose(Request(1), _payer.Identity.Wallet.Address.Span, salt, 500));
 
             // The payee refuses every third channel.
             if (_salt % 3 == 0)
             {
-                Happened(new PayerChannelEvents.Withdrawn());
+                PersistEvent(new PayerChannelEvents.Withdrawn());
                 return;
             }
 
             var state = new PayeeChannelState(ChannelId);
             _payee.Receiving[ChannelId] = state;
-            Happened(
+            PersistEvent(
                 ChannelId.Value,
                 state.Decide(new PayeeChannelCommands.Open(ChannelId, _payer.PayerId, Payer.Terms!, _payer.Identity.Binding), _terms, null)
             );
-            Happened(new PayerChannelEvents.Confirmed());
+            PersistEvent(new PayerChannelEvents.Confirmed());
         }
 
         public void Close()
@@ -289,10 +289,10 @@ internal sealed class TwoPeers
 
             var final = new VoucherSigner(_payer.Identity.Wallet).Sign(Payer.Terms!, Payer.AcceptedMicro);
             var decision = _payee.Receiving[ChannelId].Decide(new PayeeChannelCommands.Close(ChannelId, _payer.PayerId, final), _payee.PayerId);
-            Happened(ChannelId.Value, decision);
+            PersistEvent(ChannelId.Value, decision);
             var closed = (PayeeChannelView)decision.Reply;
-            Happened(new PayerChannelEvents.ClosingBegun());
-            Happened(new PayerChannelEvents.Closed(closed.Settled.MicroUnits, closed.Refunded.MicroUnits));
+            PersistEvent(new PayerChannelEvents.ClosingBegun());
+            PersistEvent(new PayerChannelEvents.Closed(closed.Settled.MicroUnits, closed.Refunded.MicroUnits));
             OpenAnother();
         }
 
@@ -305,8 +305,8 @@ internal sealed class TwoPeers
             {
                 var final = new VoucherSigner(_payer.Identity.Wallet).Sign(replaced.Terms, replaced.GetFinalMicro(0, 0));
                 var decision = _payee.Receiving[id].Decide(new PayeeChannelCommands.Close(id, _payer.PayerId, final), _payee.PayerId);
-                Happened(id.Value, decision);
-                Happened(PayerChannelState.DecideClosed(replaced, ChannelRpc.ToStanding((PayeeChannelView)decision.Reply))!);
+                PersistEvent(id.Value, decision);
+                PersistEvent(PayerChannelState.DecideClosed(replaced, ChannelRpc.ToStanding((PayeeChannelView)decision.Reply))!);
             }
         }
 
@@ -320,18 +320,18 @@ internal sealed class TwoPeers
                 SessionId.FromNullable(_requests % 2 == 0 ? "ses_1" : null)
             );
 
-        private void Happened(object happened)
+        private void PersistEvent(object evt)
         {
-            _payer.Paying[_key] = Payer.Apply(happened);
-            _payer.Journal.Add(("payer-channel-" + _key, happened));
+            _payer.Paying[_key] = Payer.Apply(evt);
+            _payer.Journal.Add(("payer-channel-" + _key, evt));
         }
 
-        private void Happened(string channelId, PayeeDecision decision)
+        private void PersistEvent(string channelId, PayeeDecision decision)
         {
-            if (decision.Event is { } happened)
+            if (decision.Event is { } evt)
             {
-                _payee.Receiving[new(channelId)] = _payee.Receiving[new(channelId)].Apply(happened);
-                _payee.Journal.Add(("payee-channel-" + channelId, happened));
+                _payee.Receiving[new(channelId)] = _payee.Receiving[new(channelId)].Apply(evt);
+                _payee.Journal.Add(("payee-channel-" + channelId, evt));
             }
         }
     }

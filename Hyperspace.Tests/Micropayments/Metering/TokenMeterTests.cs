@@ -11,7 +11,7 @@ using Hyperspace.Tests.Micropayments.Channels;
 namespace Hyperspace.Tests.Micropayments.Metering;
 
 /// <summary>Tests that tokens are released only after they are paid for, regardless of the order in which tokens and vouchers arrive.</summary>
-public sealed class TokenMeterTests : PatientTestKit
+public sealed class TokenMeterTests : LongTimeoutTestKit
 {
     private static readonly PayerId PayerId = ChannelPair.PayerId;
     private readonly IActorRef _channel;
@@ -21,7 +21,7 @@ public sealed class TokenMeterTests : PatientTestKit
     [Fact]
     public async Task Prepaid_tokens_are_released_immediately_and_charged_at_their_price()
     {
-        await TakeAsync(100);
+        await SubmitVoucherAsync(100);
         var events = await RunAsync(Tool(1), Tokens(100));
         Assert.Equal(Enumerable.Range(0, 100).Select(i => $"t{i}"), events.Cast<MeteredEvent.Paid>().SelectMany(p => p.Texts));
         Assert.All(events.Cast<MeteredEvent.Paid>(), p => Assert.InRange(p.Texts.Count, 1, TokenMeter.MaxBatchSize));
@@ -31,35 +31,35 @@ public sealed class TokenMeterTests : PatientTestKit
     [Fact]
     public async Task Exhausted_balance_requests_a_voucher_and_the_stream_resumes_when_it_arrives()
     {
-        await TakeAsync(30);
+        await SubmitVoucherAsync(30);
         var delivered = 0L;
-        var asked = new List<ulong>();
-        await foreach (var happened in Meter(Tool(10)).RunAsync(Tokens(5), CancellationToken.None))
+        var requiredAmounts = new List<ulong>();
+        await foreach (var evt in Meter(Tool(10)).RunAsync(Tokens(5), CancellationToken.None))
         {
-            switch (happened)
+            switch (evt)
             {
                 case MeteredEvent.Paid paid:
                     delivered = paid.Tokens;
                     break;
                 case MeteredEvent.VoucherNeeded needed:
-                    asked.Add(needed.Required.MicroUnits);
+                    requiredAmounts.Add(needed.Required.MicroUnits);
                     Assert.Equal(needed.Required.MicroUnits - 10, (ulong)delivered * 10);
-                    await TakeAsync(needed.Required.MicroUnits);
+                    await SubmitVoucherAsync(needed.Required.MicroUnits);
                     break;
                 default:
-                    Assert.Fail(happened.ToString());
+                    Assert.Fail(evt.ToString());
                     break;
             }
         }
 
         Assert.Equal(5, delivered);
-        Assert.Equal([40UL, 50UL], asked);
+        Assert.Equal([40UL, 50UL], requiredAmounts);
     }
 
     [Fact]
     public async Task Price_below_one_micro_unit_is_rounded_once_on_the_total()
     {
-        await TakeAsync(3);
+        await SubmitVoucherAsync(3);
         var events = await RunAsync(Tool(3, per: 1000), Tokens(1000));
         Assert.Equal((1000L, 3UL), (((MeteredEvent.Paid)events[^1]).Tokens, ((MeteredEvent.Paid)events[^1]).Spent.MicroUnits));
     }
@@ -67,7 +67,7 @@ public sealed class TokenMeterTests : PatientTestKit
     [Fact]
     public async Task Voucher_timeout_stops_the_stream_without_delivering_unpaid_tokens()
     {
-        await TakeAsync(15);
+        await SubmitVoucherAsync(15);
         var events = await RunAsync(Tool(10), Tokens(3), timeout: TimeSpan.FromMilliseconds(50));
         Assert.IsType<MeteredEvent.VoucherNeeded>(events[^2]);
         var stopped = Assert.IsType<MeteredEvent.Stopped>(events[^1]);
@@ -77,39 +77,39 @@ public sealed class TokenMeterTests : PatientTestKit
     [Fact]
     public async Task Stream_does_not_spend_more_than_its_allowance()
     {
-        await TakeAsync(1_000);
+        await SubmitVoucherAsync(1_000);
         var allowance = new StreamAllowance(Amount.MicroUsdc(25));
         var delivered = 0L;
-        var asked = new List<ulong>();
-        await foreach (var happened in Meter(Tool(10), allowance: allowance).RunAsync(Tokens(5), CancellationToken.None))
+        var requiredAmounts = new List<ulong>();
+        await foreach (var evt in Meter(Tool(10), allowance: allowance).RunAsync(Tokens(5), CancellationToken.None))
         {
-            if (happened is MeteredEvent.AllowanceNeeded needed)
+            if (evt is MeteredEvent.AllowanceNeeded needed)
             {
-                asked.Add(needed.Required.MicroUnits);
+                requiredAmounts.Add(needed.Required.MicroUnits);
                 allowance.Raise(needed.Required);
                 allowance.Raise(Amount.MicroUsdc(1));
             }
             else
             {
-                delivered = Assert.IsType<MeteredEvent.Paid>(happened).Tokens;
+                delivered = Assert.IsType<MeteredEvent.Paid>(evt).Tokens;
             }
         }
 
         Assert.Equal((5L, 50UL), (delivered, allowance.Limit.MicroUnits));
-        Assert.Equal([30UL, 40UL, 50UL], asked);
+        Assert.Equal([30UL, 40UL, 50UL], requiredAmounts);
     }
 
     [Fact]
     public async Task Allowance_timeout_stops_the_stream()
     {
-        await TakeAsync(1_000);
+        await SubmitVoucherAsync(1_000);
         var events = new List<MeteredEvent>();
         await foreach (
-            var happened in Meter(Tool(10), TimeSpan.FromMilliseconds(50), new StreamAllowance(Amount.MicroUsdc(10)))
+            var evt in Meter(Tool(10), TimeSpan.FromMilliseconds(50), new StreamAllowance(Amount.MicroUsdc(10)))
                 .RunAsync(Tokens(5), CancellationToken.None)
         )
         {
-            events.Add(happened);
+            events.Add(evt);
         }
 
         Assert.Equal(
@@ -124,15 +124,15 @@ public sealed class TokenMeterTests : PatientTestKit
     private async Task<List<MeteredEvent>> RunAsync(ToolDefinition tool, ChannelReader<string> tokens, TimeSpan? timeout = null)
     {
         var events = new List<MeteredEvent>();
-        await foreach (var happened in Meter(tool, timeout).RunAsync(tokens, CancellationToken.None))
+        await foreach (var evt in Meter(tool, timeout).RunAsync(tokens, CancellationToken.None))
         {
-            events.Add(happened);
+            events.Add(evt);
         }
 
         return events;
     }
 
-    private async Task TakeAsync(ulong cumulative) =>
+    private async Task SubmitVoucherAsync(ulong cumulative) =>
         Assert.IsType<VoucherAccepted>(
             await _channel.Ask<object>(
                 new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, PayerId, new() { CumulativeMicro = cumulative }),

@@ -20,12 +20,12 @@ public class SessionVerifierTests
     };
     private static readonly SessionRoute Route = new("/pay/count", Amount.MicroUsdc(100), Amount.MicroUsdc(100_000), "Counts", new(ChannelId));
     private static readonly PayOptions Options = new() { Listen = new(System.Net.IPAddress.Loopback, 4020) };
-    private readonly SessionVerifier _desk = Desk([Chain], 0);
+    private readonly SessionVerifier _verifier = CreateVerifier([Chain], 0);
 
     [Fact]
     public void Evm_and_tempo_challenges_include_their_escrow_and_the_client_channel()
     {
-        var challenges = MppChallenge.ReadAll(_desk.CreateChallenges(Route));
+        var challenges = MppChallenge.ReadAll(_verifier.CreateChallenges(Route));
         Assert.Equal([("evm", "session"), ("tempo", "session")], challenges.Select(c => (c.Method, c.Intent)));
         var details = challenges.Select(c => CanonicalJson.FromBase64Url(c.Request)!["methodDetails"]!.AsObject()).ToList();
         Assert.Equal(
@@ -39,9 +39,9 @@ public class SessionVerifierTests
     [Fact]
     public void Chain_without_an_escrow_offers_no_session()
     {
-        Assert.False(Desk([Payer.Chain], 0).Accepts(Currency.Usdc));
-        Assert.False(_desk.Accepts(Currency.Parse("EURC")));
-        Assert.Single(Desk([Chain with { Escrow = null }], 0).CreateChallenges(Route));
+        Assert.False(CreateVerifier([Payer.Chain], 0).Accepts(Currency.Usdc));
+        Assert.False(_verifier.Accepts(Currency.Parse("EURC")));
+        Assert.Single(CreateVerifier([Chain with { Escrow = null }], 0).CreateChallenges(Route));
     }
 
     [Theory]
@@ -51,7 +51,7 @@ public class SessionVerifierTests
     [InlineData("close", SessionAction.Close)]
     public void Credential_is_parsed_for_each_action(string action, object expected)
     {
-        var (credential, problem) = _desk.ReadCredential(Answer(1, Payload(action)), Route);
+        var (credential, problem) = _verifier.ReadCredential(CreateCredentialHeader(1, Payload(action)), Route);
         Assert.Null(problem);
         Assert.Equal(
             ((SessionAction)expected, ChannelId, 808080UL, ChannelDomain.Legacy),
@@ -74,18 +74,18 @@ public class SessionVerifierTests
     {
         var payload = Payload("voucher");
         payload[member] = value;
-        Assert.Equal("malformed-credential", _desk.ReadCredential(Answer(0, payload), Route).Problem?.Kind);
+        Assert.Equal("malformed-credential", _verifier.ReadCredential(CreateCredentialHeader(0, payload), Route).Problem?.Kind);
     }
 
     [Fact]
     public void Challenge_for_another_peer_resource_or_price_is_rejected()
     {
-        var header = Answer(0, Payload("voucher"));
-        Assert.Equal("invalid-challenge", Desk([Chain], 1).ReadCredential(header, Route).Problem?.Kind);
-        Assert.Equal("invalid-challenge", _desk.ReadCredential(header, Route with { Path = "/pay/other" }).Problem?.Kind);
-        Assert.Equal("invalid-challenge", _desk.ReadCredential(header, Route with { UnitPrice = Amount.MicroUsdc(101) }).Problem?.Kind);
-        Assert.Equal("invalid-challenge", Desk([Chain with { Escrow = new byte[20] }], 0).ReadCredential(header, Route).Problem?.Kind);
-        Assert.Equal("malformed-credential", _desk.ReadCredential("Payment e30", Route).Problem?.Kind);
+        var header = CreateCredentialHeader(0, Payload("voucher"));
+        Assert.Equal("invalid-challenge", CreateVerifier([Chain], 1).ReadCredential(header, Route).Problem?.Kind);
+        Assert.Equal("invalid-challenge", _verifier.ReadCredential(header, Route with { Path = "/pay/other" }).Problem?.Kind);
+        Assert.Equal("invalid-challenge", _verifier.ReadCredential(header, Route with { UnitPrice = Amount.MicroUsdc(101) }).Problem?.Kind);
+        Assert.Equal("invalid-challenge", CreateVerifier([Chain with { Escrow = new byte[20] }], 0).ReadCredential(header, Route).Problem?.Kind);
+        Assert.Equal("malformed-credential", _verifier.ReadCredential("Payment e30", Route).Problem?.Kind);
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public class SessionVerifierTests
     [Fact]
     public void Receipt_has_the_fields_that_mppx_sessions_require()
     {
-        var credential = _desk.ReadCredential(Answer(1, Payload("voucher")), Route).Credential!;
+        var credential = _verifier.ReadCredential(CreateCredentialHeader(1, Payload("voucher")), Route).Credential!;
         var receipt = StreamEvents.CreateReceipt(credential, Amount.MicroUsdc(300), Amount.MicroUsdc(200), 2, DateTimeOffset.UnixEpoch).ToJson();
         Assert.Equal(
             ["tempo", "session", "success", ChannelId, ChannelId, "300", "200", credential.ChallengeId],
@@ -110,10 +110,10 @@ public class SessionVerifierTests
         Assert.Equal(2UL, JsonObjectMembers.GetUInt64(receipt, "units"));
     }
 
-    private static SessionVerifier Desk(IReadOnlyList<ChainOptions> chains, byte secret) =>
+    private static SessionVerifier CreateVerifier(IReadOnlyList<ChainOptions> chains, byte secret) =>
         new(Options, chains, new byte[20], new ChallengeKey(Enumerable.Repeat(secret, 32).ToArray()), RandomNumberGenerator.GetBytes);
 
-    private string Answer(int which, JsonObject payload) => new MppCredential(MppChallenge.ReadAll(_desk.CreateChallenges(Route))[which], payload, null).ToHeader();
+    private string CreateCredentialHeader(int challengeIndex, JsonObject payload) => new MppCredential(MppChallenge.ReadAll(_verifier.CreateChallenges(Route))[challengeIndex], payload, null).ToHeader();
 
     private static JsonObject Payload(string action) =>
         new()

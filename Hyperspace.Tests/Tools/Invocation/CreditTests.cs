@@ -95,13 +95,13 @@ public sealed class CreditTests : IAsyncLifetime
         Assert.Equal((3 * Price, 0m), await CreditAsync(_b, _a));
 
         // Both ledgers agree, and the audit passes.
-        Assert.Equal(3 * Price, await OwesAsync(_b, _a));
-        Assert.Equal(-3 * Price, await OwesAsync(_a, _b));
+        Assert.Equal(3 * Price, await GetDebtAsync(_b, _a));
+        Assert.Equal(-3 * Price, await GetDebtAsync(_a, _b));
         Assert.True((await CallAsync(_b, "ledger.audit", []))["ok"]!.GetValue<bool>());
     }
 
     /// <summary>Returns the amount that the other peer owes, according to a peer's ledger.</summary>
-    private static async Task<decimal> OwesAsync(PeerProcessFixture peer, PeerProcessFixture other) =>
+    private static async Task<decimal> GetDebtAsync(PeerProcessFixture peer, PeerProcessFixture other) =>
         Assert.Single((await CallAsync(peer, "ledger.balances", new JsonObject { ["prefix"] = "peer:" + other.PeerId }))["balances"]!.AsArray())![
             "balance"
         ]!.GetValue<decimal>();

@@ -19,7 +19,7 @@ public class DeadlineTests(PaidPeerFixture payee, PeerProcessFixture payer) : IC
 
         // The next call is paid while the tool is still running, because the channel does not wait for slow tools.
         var next = InvokeAsync(session, CountingTool.ShortDeadlineMs);
-        await Eventually.TrueAsync(async () => (await BooksAsync(payee.Peer, "payee")).Accepted == 0.002m);
+        await Eventually.TrueAsync(async () => (await GetChannelTotalsAsync(payee.Peer, "payee")).Accepted == 0.002m);
         foreach (var result in await Task.WhenAll(call, next))
         {
             Assert.Equal((false, 0.001m), (result["ok"]!.GetValue<bool>(), result["cost"]!.GetValue<decimal>()));
@@ -28,15 +28,15 @@ public class DeadlineTests(PaidPeerFixture payee, PeerProcessFixture payer) : IC
 
         var budget = (await CallAsync("state.get", new JsonObject { ["sessionId"] = session }))["budget"]!;
         Assert.Equal((0.002m, 0m), (budget["spent"]!.GetValue<decimal>(), budget["reserved"]!.GetValue<decimal>()));
-        Assert.Equal((0.002m, false), await BooksAsync(payer, "payer"));
-        Assert.Equal(0.002m, (await BooksAsync(payee.Peer, "payee")).Accepted);
+        Assert.Equal((0.002m, false), await GetChannelTotalsAsync(payer, "payer"));
+        Assert.Equal(0.002m, (await GetChannelTotalsAsync(payee.Peer, "payee")).Accepted);
 
         // Paid calls run to completion.
         gate.Open();
         await Eventually.TrueAsync(() => payee.Tool.Served == served + 2);
     }
 
-    private static async Task<(decimal Accepted, bool InFlight)> BooksAsync(PeerProcessFixture peer, string side)
+    private static async Task<(decimal Accepted, bool InFlight)> GetChannelTotalsAsync(PeerProcessFixture peer, string side)
     {
         var channels = (await peer.CallAsync("micropayments.channel.list"))["result"]!.AsArray().Where(c => c!["side"]!.GetValue<string>() == side).ToList();
         return (channels.Sum(c => c!["accepted"]!.GetValue<decimal>()), channels.Any(c => c!["inFlight"]?.GetValue<bool>() ?? false));

@@ -57,15 +57,15 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
 
     [Theory]
     [MemberData(nameof(ForgedVouchers))]
-    public async Task Forged_voucher_is_rejected_without_running_the_tool(string what)
+    public async Task Forged_voucher_is_rejected_without_running_the_tool(string scenario)
     {
         await using var payer = await StartAsync();
         var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
         var served = payee.Tool.Served;
-        var (forge, code) = Forgeries[what];
+        var (forge, code) = Forgeries[scenario];
 
         Assert.Equal(code, await RefusalAsync(payer, Request("r", forge(payer, terms))));
-        Assert.Equal((0UL, 0UL), await payee.BooksAsync(payer));
+        Assert.Equal((0UL, 0UL), await payee.GetChannelTotalsAsync(payer));
         Assert.Equal(served, payee.Tool.Served);
 
         // The channel is still usable.
@@ -86,7 +86,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
 
     [Theory]
     [MemberData(nameof(Replayed))]
-    public async Task Replayed_voucher_does_not_buy_a_second_run(string what)
+    public async Task Replayed_voucher_does_not_buy_a_second_run(string scenario)
     {
         await using var payer = await StartAsync();
         var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
@@ -94,11 +94,11 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
         Assert.Equal("served", await ServedAsync(payer, request));
         var served = payee.Tool.Served;
 
-        var (change, code) = Replays[what];
-        var answer = (await payer.InvokeAsync(payee.PeerId, change(request)))[^1];
-        Assert.Equal(code, answer.PaymentRequired is not null ? ErrorCodes.PaymentRequired : answer.Refused?.Code);
+        var (change, code) = Replays[scenario];
+        var response = (await payer.InvokeAsync(payee.PeerId, change(request)))[^1];
+        Assert.Equal(code, response.PaymentRequired is not null ? ErrorCodes.PaymentRequired : response.Refused?.Code);
         Assert.Equal(served, payee.Tool.Served);
-        Assert.Equal((1_000UL, 1_000UL), await payee.BooksAsync(payer));
+        Assert.Equal((1_000UL, 1_000UL), await payee.GetChannelTotalsAsync(payer));
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
         Assert.Equal(ErrorCodes.ChannelNotFound, await RefusalAsync(thief, request));
         Assert.Equal("served", await ServedAsync(payer, request));
         Assert.Equal(ErrorCodes.ChannelNotFound, await RefusalAsync(thief, request));
-        Assert.Equal((1_000UL, 1_000UL), await payee.BooksAsync(payer));
+        Assert.Equal((1_000UL, 1_000UL), await payee.GetChannelTotalsAsync(payer));
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
 
         Assert.All(await Task.WhenAll(again), frames => Assert.Equal($"served {served + 1}", frames[^1].Outcome.Content));
         Assert.Equal(served + 1, payee.Tool.Served);
-        Assert.Equal((1_000UL, 1_000UL), await payee.BooksAsync(payer));
+        Assert.Equal((1_000UL, 1_000UL), await payee.GetChannelTotalsAsync(payer));
     }
 
     [Fact]
@@ -168,7 +168,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
         Assert.Null(again.Refused);
         Assert.Equal(first, again.Outcome);
         Assert.Equal(1, runs);
-        Assert.Equal((1_000UL, 1_000UL), await payee.BooksAsync(payer));
+        Assert.Equal((1_000UL, 1_000UL), await payee.GetChannelTotalsAsync(payer));
     }
 
     [Fact]
@@ -177,10 +177,10 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
         await using var payer = await StartAsync();
         var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
         var (served, voucher) = (payee.Tool.Served, payer.Sign(terms, 1_000));
-        var answers = await Task.WhenAll(Enumerable.Range(0, 16).Select(i => payer.InvokeAsync(payee.PeerId, Request($"r{i}", voucher))));
-        Assert.Equal(15, answers.Count(frames => frames[^1].Refused?.Code == ErrorCodes.PaymentStaleVoucher));
+        var responses = await Task.WhenAll(Enumerable.Range(0, 16).Select(i => payer.InvokeAsync(payee.PeerId, Request($"r{i}", voucher))));
+        Assert.Equal(15, responses.Count(frames => frames[^1].Refused?.Code == ErrorCodes.PaymentStaleVoucher));
         Assert.Equal(served + 1, payee.Tool.Served);
-        Assert.Equal((1_000UL, 1_000UL), await payee.BooksAsync(payer));
+        Assert.Equal((1_000UL, 1_000UL), await payee.GetChannelTotalsAsync(payer));
     }
 
     [Theory]

@@ -27,7 +27,7 @@ internal sealed class HostilePeer : IAsyncDisposable
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
     private readonly Libp2pSwitch _switch;
     private readonly RpcService _rpc;
-    private int _recordsAsked;
+    private int _recordRequestCount;
 
     private HostilePeer(PeerIdentity identity, Libp2pSwitch network)
     {
@@ -56,7 +56,7 @@ internal sealed class HostilePeer : IAsyncDisposable
     public IdentityBinding Binding { get; set; }
 
     /// <summary>The function that returns the response frames for a tool call.</summary>
-    public Func<ToolInvocation, IEnumerable<byte[]>> Answer { get; set; } = _ => [];
+    public Func<ToolInvocation, IEnumerable<byte[]>> Respond { get; set; } = _ => [];
 
     /// <summary>The function that returns the response to a channel status query.</summary>
     public Func<ChannelQuery, ChannelStanding> Standing { get; set; }
@@ -64,10 +64,10 @@ internal sealed class HostilePeer : IAsyncDisposable
     /// <summary>A task that keeps the peer's tool calls open until it completes.</summary>
     public Task Stall { get; set; } = Task.CompletedTask;
 
-    public ConcurrentQueue<ToolInvocation> Seen { get; } = [];
+    public ConcurrentQueue<ToolInvocation> ReceivedCalls { get; } = [];
 
     /// <summary>The number of requests for the peer's capability record.</summary>
-    public int RecordsAsked => _recordsAsked;
+    public int RecordRequestCount => _recordRequestCount;
 
     public static async Task<HostilePeer> StartAsync()
     {
@@ -182,8 +182,8 @@ internal sealed class HostilePeer : IAsyncDisposable
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeToolAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var request = ToolInvocation.Parser.ParseFrom(call.Payload.Span);
-        Seen.Enqueue(request);
-        foreach (var frame in Answer(request))
+        ReceivedCalls.Enqueue(request);
+        foreach (var frame in Respond(request))
         {
             yield return frame;
         }
@@ -194,7 +194,7 @@ internal sealed class HostilePeer : IAsyncDisposable
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> Record()
     {
         await Task.CompletedTask;
-        Interlocked.Increment(ref _recordsAsked);
+        Interlocked.Increment(ref _recordRequestCount);
         if (RecordPrice is not { } price)
         {
             throw new RpcException(RpcStatus.Unimplemented, "no record");

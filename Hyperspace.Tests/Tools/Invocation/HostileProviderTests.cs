@@ -20,7 +20,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     /// Provider behaviors for a call with a voucher of 0.001: the response, whether the provider later reports the voucher as accepted, and the payer's
     /// expected outcome. A null code means that the call returns a result.
     /// </summary>
-    private static readonly Dictionary<string, (Func<ToolInvocation, IEnumerable<byte[]>> Answer, bool Taken, string? Code, bool Ok, ulong Cost)> Lies = new()
+    private static readonly Dictionary<string, (Func<ToolInvocation, IEnumerable<byte[]>> Answer, bool Taken, string? Code, bool Ok, ulong Cost)> Behaviors = new()
     {
         ["an honest provider"] = (r => [HostilePeer.Receipt(r), HostilePeer.Outcome()], true, null, true, Price),
         ["accepts the voucher and returns JOURNAL_FAILED"] = (_ => [HostilePeer.Refuse(ErrorCodes.JournalFailed)], true, null, false, Price),
@@ -126,26 +126,26 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
         ["accepts the voucher and throws"] = (_ => throw new InvalidOperationException("A broken provider."), true, null, false, Price),
     };
 
-    public static TheoryData<string> Answers => [.. Lies.Keys];
+    public static TheoryData<string> BehaviorNames => [.. Behaviors.Keys];
 
     [Theory]
-    [MemberData(nameof(Answers))]
-    public async Task Budget_and_channel_stay_consistent_for_any_provider_response(string what)
+    [MemberData(nameof(BehaviorNames))]
+    public async Task Budget_and_channel_stay_consistent_for_any_provider_response(string scenario)
     {
-        var lie = Lies[what];
-        await using var provider = await StartAsync(p => p.Answer = lie.Answer);
-        provider.Standing = query => StandingOf(query, lie.Taken ? Price : 0, lie.Taken);
+        var behavior = Behaviors[scenario];
+        await using var provider = await StartAsync(p => p.Respond = behavior.Answer);
+        provider.Standing = query => StandingOf(query, behavior.Taken ? Price : 0, behavior.Taken);
         var session = await BeginAsync(1m);
 
         var reply = await InvokeAsync(provider, session);
-        Assert.Equal(lie.Code, CodeOf(reply));
-        if (lie.Code is null)
+        Assert.Equal(behavior.Code, CodeOf(reply));
+        if (behavior.Code is null)
         {
-            Assert.Equal((lie.Ok, lie.Cost), (reply["result"]!["ok"]!.GetValue<bool>(), Micro(reply["result"]!["cost"])));
+            Assert.Equal((behavior.Ok, behavior.Cost), (reply["result"]!["ok"]!.GetValue<bool>(), Micro(reply["result"]!["cost"])));
         }
 
-        Assert.Equal((lie.Cost, 0UL), await BudgetAsync(session));
-        Assert.Equal((lie.Cost, Price, false), await ChannelAsync(provider));
+        Assert.Equal((behavior.Cost, 0UL), await BudgetAsync(session));
+        Assert.Equal((behavior.Cost, Price, false), await ChannelAsync(provider));
     }
 
     /// <summary>Payment terms that the payer must reject.</summary>
@@ -185,15 +185,15 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
 
     [Theory]
     [MemberData(nameof(Terms))]
-    public async Task No_voucher_is_signed_for_invalid_terms(string what)
+    public async Task No_voucher_is_signed_for_invalid_terms(string scenario)
     {
-        await using var provider = await StartAsync(p => p.Answer = _ => [p.Challenge()]);
-        var (set, code) = BadTerms[what];
+        await using var provider = await StartAsync(p => p.Respond = _ => [p.Challenge()]);
+        var (set, code) = BadTerms[scenario];
         set(provider);
         var session = await BeginAsync(1m);
 
         Assert.Equal(code, CodeOf(await InvokeAsync(provider, session)));
-        Assert.All(provider.Seen, request => Assert.Null(request.Voucher));
+        Assert.All(provider.ReceivedCalls, request => Assert.Null(request.Voucher));
         Assert.Equal((0UL, 0UL), await BudgetAsync(session));
         Assert.Equal((0UL, 0UL, false), await ChannelAsync(provider));
     }
@@ -201,7 +201,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     [Fact]
     public async Task Challenge_is_not_paid_unless_the_max_price_covers_it()
     {
-        await using var provider = await StartAsync(p => p.Answer = _ => [p.Challenge()]);
+        await using var provider = await StartAsync(p => p.Respond = _ => [p.Challenge()]);
         var session = await BeginAsync(1m);
         foreach (var recordPrice in new ulong?[] { 0, null })
         {
@@ -210,14 +210,14 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
             Assert.Equal(ErrorCodes.PriceChanged, CodeOf(await InvokeAsync(provider, session, maxPrice: 0.000999m)));
         }
 
-        Assert.All(provider.Seen, request => Assert.Null(request.Voucher));
+        Assert.All(provider.ReceivedCalls, request => Assert.Null(request.Voucher));
         Assert.Equal((0UL, 0UL), await BudgetAsync(session));
     }
 
     [Fact]
     public async Task Challenge_with_valid_terms_is_paid()
     {
-        await using var provider = await StartAsync(p => p.Answer = r => r.Voucher is null ? [p.Challenge()] : [HostilePeer.Receipt(r), HostilePeer.Outcome()]);
+        await using var provider = await StartAsync(p => p.Respond = r => r.Voucher is null ? [p.Challenge()] : [HostilePeer.Receipt(r), HostilePeer.Outcome()]);
         provider.RecordPrice = null;
         var session = await BeginAsync(1m);
         Assert.True((await InvokeAsync(provider, session))["result"]!["ok"]!.GetValue<bool>());
@@ -228,21 +228,21 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     public async Task Voucher_that_was_denied_but_kept_is_charged_when_detected_and_the_channel_recovers()
     {
         // The provider accepts the first voucher but denies it. The second call reveals the accepted amount.
-        await using var provider = await StartAsync(p => p.Answer = _ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)]);
+        await using var provider = await StartAsync(p => p.Respond = _ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)]);
         provider.Standing = query => StandingOf(query, Price, paid: false);
         var session = await BeginAsync(1m);
         Assert.Equal(ErrorCodes.PaymentInsufficient, CodeOf(await InvokeAsync(provider, session)));
         Assert.Equal((0UL, 0UL), await BudgetAsync(session));
 
-        provider.Answer = _ => [HostilePeer.Refuse(ErrorCodes.PaymentStaleVoucher)];
+        provider.Respond = _ => [HostilePeer.Refuse(ErrorCodes.PaymentStaleVoucher)];
         Assert.False((await InvokeAsync(provider, session))["result"]!["ok"]!.GetValue<bool>());
         Assert.Equal((Price, 0UL), await BudgetAsync(session));
         Assert.Equal((Price, Price, false), await ChannelAsync(provider));
 
-        provider.Answer = r => [HostilePeer.Receipt(r), HostilePeer.Outcome()];
+        provider.Respond = r => [HostilePeer.Receipt(r), HostilePeer.Outcome()];
         Assert.True((await InvokeAsync(provider, session))["result"]!["ok"]!.GetValue<bool>());
         Assert.Equal((2 * Price, 0UL), await BudgetAsync(session));
-        Assert.Equal(2 * Price, provider.Seen.Last().Voucher.CumulativeMicro);
+        Assert.Equal(2 * Price, provider.ReceivedCalls.Last().Voucher.CumulativeMicro);
     }
 
     [Theory]
@@ -276,13 +276,13 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
         var session = await BeginAsync(0.0005m);
         var replies = await Task.WhenAll(Enumerable.Range(0, 400).Select(_ => InvokeAsync(provider, session)));
         Assert.All(replies, reply => Assert.Equal(ErrorCodes.BudgetExceeded, CodeOf(reply)));
-        Assert.Equal((0, 1), (provider.Seen.Count, provider.RecordsAsked));
+        Assert.Equal((0, 1), (provider.ReceivedCalls.Count, provider.RecordRequestCount));
     }
 
     private static void Challenge(HostilePeer provider, Action<PaymentRequired> change)
     {
         provider.RecordPrice = null;
-        provider.Answer = _ => [provider.Challenge(change)];
+        provider.Respond = _ => [provider.Challenge(change)];
     }
 
     private static ChannelStanding StandingOf(ChannelQuery query, ulong acceptedMicro, bool paid) =>

@@ -48,7 +48,7 @@ public sealed class PaidPeerFixture : IAsyncLifetime
     }
 
     /// <summary>Returns the accepted and spent totals of all of a payer's channels in micro-units, as recorded in the peer's journal.</summary>
-    internal async Task<(ulong Accepted, ulong Spent)> BooksAsync(HostilePeer payer)
+    internal async Task<(ulong Accepted, ulong Spent)> GetChannelTotalsAsync(HostilePeer payer)
     {
         var channels = (await Peer.CallAsync("micropayments.channel.list"))["result"]!
             .AsArray()

@@ -24,7 +24,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     public async Task Increased_price_is_not_paid_until_it_is_quoted()
     {
         var tool = await seller.RegisterAsync("risen", 0.01m);
-        await ShowAsync(tool);
+        await DiscoverAsync(tool);
         Assert.Equal(0.01m, CostOf(await InvokeAsync(tool)));
 
         await seller.RegisterAsync("risen", 1.5m);
@@ -39,7 +39,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
             Assert.Equal((0.01m, 0m), await BudgetAsync());
         }
 
-        await ShowAsync(tool, 1.5m);
+        await DiscoverAsync(tool, 1.5m);
         Assert.Equal(1.5m, CostOf(await InvokeAsync(tool)));
     }
 
@@ -65,7 +65,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     public async Task Increased_price_within_the_max_price_is_paid_immediately()
     {
         var tool = await seller.RegisterAsync("allowed", 0.01m);
-        await ShowAsync(tool);
+        await DiscoverAsync(tool);
         await seller.RegisterAsync("allowed", 0.03m);
         Assert.Equal(0.03m, CostOf(await InvokeAsync(tool, maxPrice: 0.05m)));
         Assert.Equal((0.03m, 0m), await BudgetAsync());
@@ -77,7 +77,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     public async Task Only_the_lower_price_is_charged_after_a_price_drop(string? fail, decimal cost)
     {
         var tool = await seller.RegisterAsync("fallen", 1.9m);
-        await ShowAsync(tool, 1.9m);
+        await DiscoverAsync(tool, 1.9m);
         await seller.RegisterAsync("fallen", 0.01m);
         Assert.Equal(cost, CostOf(await InvokeAsync(tool, fail: fail)));
         Assert.Equal((cost, 0m), await BudgetAsync());
@@ -88,7 +88,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     {
         var tool = await seller.RegisterAsync("free", 0m);
         Assert.Equal(0m, CostOf(await InvokeAsync(tool)));
-        await ShowAsync(tool, 0m);
+        await DiscoverAsync(tool, 0m);
         await seller.RegisterAsync("free", 0.01m);
         Assert.Equal("PRICE_CHANGED", (await InvokeAsync(tool))["error"]!["data"]!["code"]!.GetValue<string>());
         Assert.Equal((0m, 0m), await BudgetAsync());
@@ -112,7 +112,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
         reply["result"] is { } result ? result["cost"]!.GetValue<decimal>() : throw new InvalidOperationException(reply.ToJsonString());
 
     /// <summary>Repeats discovery until the results include the tool, at the given price if one is specified.</summary>
-    private Task ShowAsync(string tool, decimal? price = null) =>
+    private Task DiscoverAsync(string tool, decimal? price = null) =>
         Eventually.TrueAsync(async () =>
             (await buyer.CallAsync("tool.discover", new JsonObject { ["query"] = tool[(tool.IndexOf('/', StringComparison.Ordinal) + 1)..] }))["result"]!
                 .AsArray()

@@ -21,18 +21,18 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     [InlineData("status")]
     [InlineData(CountingTool.TooLarge)]
     [InlineData(CountingTool.Cut)]
-    public async Task Failed_call_is_refunded_on_both_peers_and_can_be_rated(string how)
+    public async Task Failed_call_is_refunded_on_both_peers_and_can_be_rated(string failureMode)
     {
         await ConnectAsync();
-        var (session, before) = (await BeginAsync(), await BooksAsync());
-        var failed = await InvokeAsync(session, how);
+        var (session, before) = (await BeginAsync(), await GetChannelTotalsAsync());
+        var failed = await InvokeAsync(session, failureMode);
         Assert.Equal((false, 0m, Price), (failed["ok"]!.GetValue<bool>(), Money(failed["cost"]), Money(failed["refunded"])));
         Assert.EndsWith("0.001 USDC was refunded.", failed["error"]!.GetValue<string>(), StringComparison.Ordinal);
 
         var view = await CallAsync("state.get", new JsonObject { ["sessionId"] = session });
         Assert.Equal((0m, 0m), (Money(view["budget"]!["spent"]), Money(view["budget"]!["reserved"])));
         Assert.Equal((failed["error"]!.GetValue<string>(), 0m), (view["trace"]![0]!["error"]!.GetValue<string>(), Money(view["trace"]![0]!["cost"])));
-        Assert.Equal(before with { Refunds = before.Refunds + Price }, await BooksAsync());
+        Assert.Equal(before with { Refunds = before.Refunds + Price }, await GetChannelTotalsAsync());
 
         // Both ledgers record the payment and the refund.
         foreach (var (peer, other) in new[] { (payer, payee.PeerId.ToString()), (payee.Peer, payer.PeerId) })
@@ -47,7 +47,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
 
         // The refund pays for the next call, and the failed call's receipt is used to rate the seller.
         Assert.Equal((true, Price), (await InvokeAsync(session) is var next && next["ok"]!.GetValue<bool>(), Money(next["cost"])));
-        Assert.Equal(before with { Paid = before.Paid + Price, Spent = before.Spent + Price, Refunds = before.Refunds + Price }, await BooksAsync());
+        Assert.Equal(before with { Paid = before.Paid + Price, Spent = before.Spent + Price, Refunds = before.Refunds + Price }, await GetChannelTotalsAsync());
         var rated = await CallAsync("reputation.rate", new JsonObject { ["requestId"] = failed["receipt"]!["requestId"]!.GetValue<string>(), ["value"] = -1 });
         Assert.Equal(1, rated["gossiped"]!.GetValue<int>());
     }
@@ -56,17 +56,17 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     public async Task Call_that_fails_after_the_caller_times_out_is_refunded_when_the_payee_reports_it()
     {
         await ConnectAsync();
-        var (session, before) = (await BeginAsync(), await BooksAsync());
+        var (session, before) = (await BeginAsync(), await GetChannelTotalsAsync());
         using (var gate = payee.Tool.Close())
         {
             var call = InvokeAsync(session, "status", timeoutMs: CountingTool.ShortDeadlineMs);
             await gate.Reached;
             Assert.Equal((false, Price), (await call is var late && late["ok"]!.GetValue<bool>(), Money(late["cost"])));
-            Assert.Equal(before with { Paid = before.Paid + Price, Spent = before.Spent + Price }, await BooksAsync());
+            Assert.Equal(before with { Paid = before.Paid + Price, Spent = before.Spent + Price }, await GetChannelTotalsAsync());
         }
 
         await Eventually.TrueAsync(async () => Money((await CallAsync("state.get", new JsonObject { ["sessionId"] = session }))["budget"]!["spent"]) == 0);
-        Assert.Equal(before with { Refunds = before.Refunds + Price }, await BooksAsync());
+        Assert.Equal(before with { Refunds = before.Refunds + Price }, await GetChannelTotalsAsync());
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
         var paid = owed;
         owed = 0;
         Assert.Null(Refund(await CallAsync(fail: true)));
-        Assert.Equal(paid + HostilePeer.Price, (await payee.BooksAsync(cheat)).Spent);
+        Assert.Equal(paid + HostilePeer.Price, (await payee.GetChannelTotalsAsync(cheat)).Spent);
 
         async Task<ToolOutcome> CallAsync(bool fail)
         {
@@ -134,11 +134,11 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
 
     [Theory]
     [MemberData(nameof(SentRecords))]
-    public async Task Payer_accepts_only_a_refund_signed_by_the_payee_for_this_call_up_to_its_price(string what)
+    public async Task Payer_accepts_only_a_refund_signed_by_the_payee_for_this_call_up_to_its_price(string scenario)
     {
-        var (record, refunded) = Records[what];
+        var (record, refunded) = Records[scenario];
         await using var provider = await HostilePeer.StartAsync();
-        provider.Answer = request => [HostilePeer.Receipt(request), Failed(provider, request, record)];
+        provider.Respond = request => [HostilePeer.Receipt(request), Failed(provider, request, record)];
         provider.Standing = query => new ChannelStanding
         {
             ChannelId = query.ChannelId,
@@ -161,8 +161,8 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
         Assert.Equal((HostilePeer.Price - refunded, refunded), (Micro(result["cost"]), Micro(result["refunded"])));
 
         // Replaying the same record for another call refunds nothing.
-        var first = provider.Seen.Last();
-        provider.Answer = request => [HostilePeer.Receipt(request), Failed(provider, first, record)];
+        var first = provider.ReceivedCalls.Last();
+        provider.Respond = request => [HostilePeer.Receipt(request), Failed(provider, first, record)];
         result = await CallAsync(
             "tool.invoke",
             new JsonObject
@@ -173,7 +173,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
             }
         );
         Assert.Equal((HostilePeer.Price, 0UL), (Micro(result["cost"]), Micro(result["refunded"])));
-        Assert.Equal((2 * HostilePeer.Price) - refunded, provider.Seen.Last().Voucher.CumulativeMicro);
+        Assert.Equal((2 * HostilePeer.Price) - refunded, provider.ReceivedCalls.Last().Voucher.CumulativeMicro);
     }
 
     private byte[] Failed(HostilePeer provider, ToolInvocation request, Func<HostilePeer, CallRefund, byte[]> record)
@@ -229,12 +229,12 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
 
     private async Task<JsonNode> CallAsync(string method, JsonObject parameters) => Result(await payer.CallAsync(method, parameters));
 
-    private async Task<Books> BooksAsync()
+    private async Task<ChannelTotals> GetChannelTotalsAsync()
     {
         var mine = await ChannelsAsync(payer, payee.PeerId.ToString());
         var theirs = await ChannelsAsync(payee.Peer, payer.PeerId);
         Assert.Equal(Sum(mine, "callRefunds"), Sum(theirs, "callRefunds"));
-        return new Books(Sum(mine, "accepted"), Sum(theirs, "spent"), Sum(theirs, "callRefunds"));
+        return new ChannelTotals(Sum(mine, "accepted"), Sum(theirs, "spent"), Sum(theirs, "callRefunds"));
     }
 
     private static decimal Sum(IEnumerable<JsonNode> channels, string field) => channels.Sum(c => Money(c[field]));
@@ -243,5 +243,5 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
         [.. Result(await peer.CallAsync("micropayments.channel.list")).AsArray().Where(c => c!["peerId"]?.GetValue<string>() == other).Select(c => c!)];
 
     /// <summary>The amount paid according to the payer, the amount spent according to the payee, and the refunded amount that both agree on.</summary>
-    private sealed record Books(decimal Paid, decimal Spent, decimal Refunds);
+    private sealed record ChannelTotals(decimal Paid, decimal Spent, decimal Refunds);
 }

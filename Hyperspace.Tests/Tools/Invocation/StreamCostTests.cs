@@ -24,7 +24,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests the cost that a provider reports for a stream whose channel fails mid-stream.</summary>
-public sealed class StreamCostTests : PatientTestKit
+public sealed class StreamCostTests : LongTimeoutTestKit
 {
     private static readonly RegisteredTool Tool = new(new ToolDefinition("tell", "", [], "{}", Amount.MicroUsdc(10), 1), new ToolProvider("echo", "{}"));
 

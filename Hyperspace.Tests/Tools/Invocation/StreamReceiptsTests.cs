@@ -11,8 +11,8 @@ namespace Hyperspace.Tests.Tools.Invocation;
 public class StreamReceiptsTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
-    private static readonly PeerIdentity Payer = RatingsTests.Who(1);
-    private static readonly PeerIdentity Payee = RatingsTests.Who(2);
+    private static readonly PeerIdentity Payer = RatingsTests.CreateIdentity(1);
+    private static readonly PeerIdentity Payee = RatingsTests.CreateIdentity(2);
 
     [Fact]
     public void Receipt_with_the_highest_amount_is_retained_in_any_order()
@@ -24,7 +24,7 @@ public class StreamReceiptsTests
         receipts.Offer(Sealed(Payee, Payer, "req", 20));
         receipts.Offer(Sealed(Payee, Payer, "req", 50));
         receipts.Offer(Sealed(Payee, Payer, "req", 30));
-        Assert.Equal(50UL, Held(receipts));
+        Assert.Equal(50UL, BestAmount(receipts));
     }
 
     [Fact]
@@ -32,20 +32,20 @@ public class StreamReceiptsTests
     {
         var receipts = Receipts();
         receipts.Offer(Sealed(Payee, Payer, "req", 10));
-        receipts.Offer(Sealed(RatingsTests.Who(3), Payer, "req", 20));
-        receipts.Offer(Sealed(Payee, RatingsTests.Who(3), "req", 20));
+        receipts.Offer(Sealed(RatingsTests.CreateIdentity(3), Payer, "req", 20));
+        receipts.Offer(Sealed(Payee, RatingsTests.CreateIdentity(3), "req", 20));
         receipts.Offer(Sealed(Payee, Payer, "another", 20));
         receipts.Offer(Sealed(Payee, Payer, "req", 101));
         receipts.Offer(Sealed(Payee, Payer, "req", 20, "EUR"));
         receipts.Offer(Sealed(Payee, Payer, "req", 20, at: Now.AddDays(-89)));
         receipts.Offer(Sealed(Payee, Payer, "req", 20, at: Now.AddSeconds(299)));
         receipts.Offer(ByteString.CopyFromUtf8("no receipt"));
-        Assert.Equal(10UL, Held(receipts));
+        Assert.Equal(10UL, BestAmount(receipts));
     }
 
     private static StreamReceipts Receipts() => new(Payee.PeerId, new(Payer.PeerId.ToString()), "req", Amount.MicroUsdc(100), new FakeTimeProvider(Now));
 
-    private static ulong Held(StreamReceipts receipts) => Ratings.ReadReceipt(receipts.Best, out _)!.Content.AmountMicro;
+    private static ulong BestAmount(StreamReceipts receipts) => Ratings.ReadReceipt(receipts.Best, out _)!.Content.AmountMicro;
 
     private static ByteString Sealed(
         PeerIdentity payee,

@@ -105,7 +105,7 @@ public class CreditStateTests
     [Fact]
     public void Q_value_is_the_success_rate_smoothed_toward_the_prior()
     {
-        var run = Runs.Kept(7, 1.0, "goal");
+        var run = Runs.Stored(7, 1.0, "goal");
         double Q(params CreditRecord[] records) => new ExemplarScorer("self", Merged(records), _ => 1).Score(run);
         Assert.Equal(ExemplarScorer.Prior, Q());
         Assert.Equal((2 + 1) / 5.0, Q(Of(1, run.Id, 1, 1)), 9);
@@ -116,7 +116,7 @@ public class CreditStateTests
     [Fact]
     public void Credits_are_weighted_by_trust_capped_and_ignored_for_the_authors_own_runs()
     {
-        var run = Runs.Kept(7, 1.0, "goal");
+        var run = Runs.Stored(7, 1.0, "goal");
         double Q(Func<string, double> weightOf, params CreditRecord[] records) => new ExemplarScorer("self", Merged(records), weightOf).Score(run);
         Assert.Equal(ExemplarScorer.Prior, Q(_ => 0, Of(1, run.Id, 30, 0)));
         Assert.Equal(ExemplarScorer.Prior, Q(_ => 1, Of(7, run.Id, 30, 30)));

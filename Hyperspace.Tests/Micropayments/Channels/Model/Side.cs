@@ -16,9 +16,9 @@ internal sealed class Side<TState>(TState first, Func<TState, object, TState> ap
 
     public List<object> Journal { get; } = [];
 
-    public void Commit(object? happened, Action then)
+    public void Commit(object? evt, Action then)
     {
-        CommitLater(happened);
+        CommitLater(evt);
         if (_pending.Count == 0)
         {
             then();
@@ -29,12 +29,12 @@ internal sealed class Side<TState>(TState first, Func<TState, object, TState> ap
         }
     }
 
-    public void CommitLater(object? happened)
+    public void CommitLater(object? evt)
     {
-        if (happened is not null)
+        if (evt is not null)
         {
-            State = apply(State, happened);
-            _pending.Add(happened);
+            State = apply(State, evt);
+            _pending.Add(evt);
         }
     }
 

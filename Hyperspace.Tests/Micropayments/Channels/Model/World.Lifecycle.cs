@@ -211,12 +211,12 @@ internal sealed partial class World
     {
         for (var round = 0; round < 12 && !IsOver; round++)
         {
-            Settled();
+            DrainPendingWork();
             Open();
-            Settled();
+            DrainPendingWork();
             SendTopUp();
             AskAll();
-            Settled();
+            DrainPendingWork();
             SendTopUp();
             while (_running.Count > 0)
             {
@@ -226,10 +226,10 @@ internal sealed partial class World
             // The payee continues to meter broken streams.
             _streams.ToList().ForEach(Meter);
 
-            Settled();
+            DrainPendingWork();
             Close();
             SendClose();
-            Settled();
+            DrainPendingWork();
             if (_forced && round > 0)
             {
                 _chain.Send(
@@ -247,9 +247,9 @@ internal sealed partial class World
             }
         }
 
-        Settled();
-        AskAfterRefunds();
-        Settled();
+        DrainPendingWork();
+        QueryRefunds();
+        DrainPendingWork();
         Assert.True(
             IsOver || Payee.Terms is null,
             $"The channel did not close: {_chain.Now}, payer {Payer with { Requests = new() }}, payee {Payee with { Requests = new() }}"
@@ -258,7 +258,7 @@ internal sealed partial class World
 
     private bool IsOver => Payee.Phase == ChannelPhase.Closed && (Payer.Terms is null || _forced);
 
-    private void Settled()
+    private void DrainPendingWork()
     {
         do
         {

@@ -117,11 +117,11 @@ internal sealed partial class World
                 EndRun();
                 break;
             case 26 when _refunds.Count > 0:
-                var told = _refunds[_random.Next(_refunds.Count)];
-                _network.Add(() => ApplyRefund(told));
+                var refund = _refunds[_random.Next(_refunds.Count)];
+                _network.Add(() => ApplyRefund(refund));
                 break;
             case 27:
-                AskAfterRefunds();
+                QueryRefunds();
                 break;
             case 28:
                 BeginStream();
@@ -282,7 +282,7 @@ internal sealed partial class World
     private void ApplyRefund(CallRefund refund) => _payer.Commit(Payer.Decide(refund, refund.ToByteString(), null), () => { });
 
     /// <summary>Queries the payee for refunds, as sessions do for calls with an unknown outcome.</summary>
-    private void AskAfterRefunds()
+    private void QueryRefunds()
     {
         foreach (var requestId in _resolvedByPayer.Keys.Where(Payer.MayBeRefunded).ToList())
         {

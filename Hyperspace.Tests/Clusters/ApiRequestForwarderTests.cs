@@ -1,0 +1,139 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using Akka.Event;
+using Hyperspace.Actors.Cluster.Forwarding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Tools.Mcp.Standby;
+using Hyperspace.Host.Common;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Hyperspace.Tests.Clusters;
+
+/// <summary>Tests how a follower forwards connections from its API port to the leader.</summary>
+public sealed class ApiRequestForwarderTests : IAsyncLifetime
+{
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("hyperspace-forwarder-");
+    private readonly ProcessStatus _active = new();
+    private readonly ProcessStatus _standby = new();
+    private readonly StandbyListener _listener;
+
+    public ApiRequestForwarderTests() =>
+        _listener = StandbyListener.Open(
+            new ClusterEndpoint("127.0.0.1", 0),
+            ClusterCertificate.LoadOrCreate(_data.FullName, TimeProvider.System),
+            new StandbyProcesses(_active),
+            _active,
+            TimeProvider.System,
+            NoLogger.Instance
+        );
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await _listener.DisposeAsync();
+        _data.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task All_bytes_are_forwarded_in_both_directions_even_after_the_caller_half_closes()
+    {
+        using var api = new TcpListener(IPAddress.Loopback, 0);
+        api.Start();
+        (_active.Api, _standby.LeaderAddress) = ((IPEndPoint)api.LocalEndpoint, _active.Address);
+        var port = Bind();
+        await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, TimeProvider.System);
+        using var caller = new TcpClient();
+        await caller.ConnectAsync((IPEndPoint)port.LocalEndPoint!);
+        var stream = caller.GetStream();
+        var (asked, answered) = (RandomNumberGenerator.GetBytes(3_000_000), RandomNumberGenerator.GetBytes(2_000_000));
+        var asking = Task.Run(async () =>
+        {
+            await stream.WriteAsync(asked);
+            caller.Client.Shutdown(SocketShutdown.Send);
+        });
+        using (var called = await api.AcceptTcpClientAsync())
+        {
+            Assert.Equal(asked, await ReadAsync(called.GetStream()));
+            await asking;
+            await called.GetStream().WriteAsync(answered);
+        }
+
+        Assert.Equal(answered, await ReadAsync(stream));
+    }
+
+    [Fact]
+    public async Task Readiness_probe_fails_immediately_when_there_is_no_leader()
+    {
+        var port = Bind();
+        await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, TimeProvider.System);
+        using var balancer = Client(port);
+        var clock = Stopwatch.StartNew();
+        using var answer = await balancer.GetAsync("readyz");
+        Assert.True(clock.Elapsed < ForwardingLimits.LeaderWaitTimeout);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
+    }
+
+    [Fact]
+    public async Task Call_waits_for_a_leader_and_then_gets_503_with_a_remedy()
+    {
+        var (port, time) = (Bind(), new FakeTimeProvider());
+        await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, time);
+        using var agent = Client(port);
+        var begun = time.GetTimestamp();
+        var call = agent.PostAsync("rpc", new StringContent("{}"));
+        while (!call.IsCompleted)
+        {
+            time.Advance(TimeSpan.FromSeconds(1));
+            await Task.Yield();
+        }
+
+        using var answer = await call;
+        Assert.True(time.GetElapsedTime(begun) >= ForwardingLimits.LeaderWaitTimeout);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
+        Assert.NotNull(answer.Headers.RetryAfter?.Delta);
+        Assert.Contains("hyperspace cluster status", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Waiting_and_new_calls_are_served_locally_after_the_follower_becomes_leader()
+    {
+        var port = Bind();
+        await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, TimeProvider.System);
+        using var agent = Client(port);
+        var waiting = Enumerable.Range(0, 20).Select(i => agent.GetStringAsync($"{i}")).ToList();
+        var socket = await forwarder.HandOverAsync();
+        waiting.AddRange(Enumerable.Range(20, 20).Select(i => agent.GetStringAsync($"{i}")));
+        var builder = WebServer.CreateBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls($"http://{socket.LocalEndPoint}");
+        builder.WebHost.UseSockets(options => options.CreateBoundListenSocket = _ => socket);
+        await using var server = builder.Build();
+        server.MapGet("/{number}", (int number) => $"{number}");
+        await server.StartAsync();
+        Assert.Equal(Enumerable.Range(0, 40).Select(i => $"{i}"), await Task.WhenAll(waiting));
+    }
+
+    private static Socket Bind()
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        return socket;
+    }
+
+    private static HttpClient Client(Socket port) => new() { BaseAddress = new Uri($"http://{port.LocalEndPoint}") };
+
+    private static async Task<byte[]> ReadAsync(NetworkStream from)
+    {
+        using var all = new MemoryStream();
+        await from.CopyToAsync(all);
+        return all.ToArray();
+    }
+}

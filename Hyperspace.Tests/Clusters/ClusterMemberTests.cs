@@ -1,0 +1,214 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Akka.Actor;
+using Akka.Event;
+using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Reputation;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Transport;
+using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Interop;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Tests.Clusters;
+
+/// <summary>Tests sessions and payer channels on cluster members, the state that members copy from the gateway, and the requirements for joining.</summary>
+[Collection(PostgresCollection.Name)]
+public class ClusterMemberTests(PostgresServer server)
+{
+    [ThoroughFact]
+    public async Task Member_pays_another_peer_through_the_gateway_and_shares_the_gateways_trust_data()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        var seller = await cluster.SellerAtAsync(member);
+        Assert.Equal(LocalCluster.Price, (await cluster.Gateway.BuyAsync(seller, 1, fail: "broken"))["refunded"]!.GetValue<decimal>());
+        Assert.Equal(LocalCluster.Price, await seller.SumAsync("payee", "spent"));
+
+        var (original, copy, id) = (
+            cluster.Gateway.Process.Services.GetRequiredService<ITrust>(),
+            member.Services.GetRequiredService<ITrust>(),
+            seller.Process.PeerId
+        );
+        await Eventually.TrueAsync(() => original.HasNegativeEvidence(id) && copy.HasNegativeEvidence(id));
+        Assert.Equal(original.GetReputation(id), copy.GetReputation(id), 0.001);
+
+        await member.LeaveAsync();
+        Assert.True((await cluster.Gateway.BuyAsync(seller, 2))["ok"]!.GetValue<bool>());
+        Assert.Equal(2 * LocalCluster.Price, await seller.SumAsync("payee", "spent"));
+    }
+
+    [ThoroughFact]
+    public async Task Member_reaches_the_network_through_the_gateways_transport_actors()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        var actors = member.Services.GetRequiredService<IReadOnlyActorRegistry>();
+        var other = await cluster.StartOtherAsync();
+        var (id, topic) = (other.Process.PeerId, "test/members");
+        await Eventually.PollAsync(
+            () => actors.Get<ActorKeys.Connections>().Ask<Connections>(new ConnectionCommands.List(), EngineFixture.Timeout),
+            connected => connected.Peers.Any(peer => peer.PeerId == id)
+        );
+        Assert.NotEmpty((await actors.Get<ActorKeys.Dht>().Ask<DhtPeer>(new DhtCommands.FindPeer(id), EngineFixture.Timeout)).Addresses);
+
+        var heard = new ConcurrentQueue<GossipReceived>();
+        var listener = member.System.ActorOf(ActorProps.Create(() => new Collector<GossipReceived>(heard)));
+        actors.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Subscribe(topic), listener);
+        var gossip = other.Process.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<ActorKeys.Gossip>();
+        await Eventually.TrueAsync(async () =>
+        {
+            await gossip.Ask(new GossipCommands.Publish(topic, Guid.NewGuid().ToByteArray()), EngineFixture.Timeout);
+            return heard.Any(message => message.From == id);
+        });
+    }
+
+    [ThoroughTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Call_is_recorded_in_its_session_after_the_session_moves(bool isPaid)
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
+        var seller = isPaid ? await cluster.StartOtherAsync() : gateway;
+        await Eventually.TrueAsync(async () => await member.HasSessionAsync(gateway.Session = await gateway.BeginAsync()));
+        using var gate = cluster.Tool.Close();
+        Task<JsonNode>[] calls = [gateway.BuyAsync(seller, 1), gateway.BuyAsync(seller, 1)];
+        await gate.Reached;
+        await member.LeaveAsync();
+
+        var session = new JsonObject { ["sessionId"] = gateway.Session };
+        Assert.Empty((await gateway.CallAsync("state.get", session.DeepClone().AsObject()))["trace"]!.AsArray());
+        gate.Open();
+        Assert.All(await Task.WhenAll(calls), answer => Assert.Equal("served 1", answer["content"]!.GetValue<string>()));
+        var step = Assert.Single((await gateway.CallAsync("state.get", session))["trace"]!.AsArray())!;
+        Assert.Equal((true, isPaid ? LocalCluster.Price : 0), (step["ok"]!.GetValue<bool>(), step["cost"]!.GetValue<decimal>()));
+    }
+
+    [ThoroughFact]
+    public async Task No_command_is_lost_while_members_join_and_leave()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var sessions = await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => cluster.Gateway.BeginAsync()));
+        var region = cluster.Gateway.Process.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<ActorKeys.Sessions>();
+        LocalCluster.Member member = null!;
+
+        // Requests need no retry while shards move to a new member.
+        await QueryDuringAsync(
+            get => region.Ask(get, EngineFixture.Timeout),
+            async () =>
+            {
+                member = await cluster.JoinAsync();
+                await Eventually.TrueAsync(async () => (await Task.WhenAll(sessions.Select(member.HasSessionAsync))).Count(isThere => isThere) >= 5, 60);
+            }
+        );
+        await QueryDuringAsync(get => region.AskEntityAsync(get, EngineFixture.Timeout), member.LeaveAsync);
+
+        async Task QueryDuringAsync(Func<SessionCommands.Get, Task<object>> ask, Func<Task> change)
+        {
+            var changing = Task.Run(change);
+            await Task.WhenAll(
+                sessions.Select(id =>
+                    Task.Run(async () =>
+                    {
+                        while (!changing.IsCompleted)
+                        {
+                            Assert.IsType<SessionView>(await ask(new SessionCommands.Get(new(id))));
+                        }
+                    })
+                )
+            );
+            await changing;
+        }
+    }
+
+    [ThoroughFact]
+    public async Task Unhandled_message_does_not_cause_further_unhandled_messages()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (system, unhandled) = (cluster.Gateway.System, new ConcurrentQueue<UnhandledMessage>());
+        system.EventStream.Subscribe<UnhandledMessage>(system.ActorOf(ActorProps.Create(() => new Collector<UnhandledMessage>(unhandled))));
+        system.ActorSelection("/user/gateway").Tell("nothing");
+        await Eventually.TrueAsync(() => !unhandled.IsEmpty);
+        await cluster.SellerAtAsync(await cluster.JoinAsync());
+        Assert.DoesNotContain(unhandled, message => message.Message is AllDeadLetters);
+    }
+
+    [ThoroughFact]
+    public async Task Channel_on_a_member_supports_top_up_manual_payment_and_close()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (gateway, seller) = (cluster.Gateway, await cluster.SellerAtAsync(await cluster.JoinAsync()));
+        var channel = (await seller.CallAsync("micropayments.channel.list"))[0]!["channelId"]!.GetValue<string>();
+        JsonObject Of(decimal amount) => new() { ["channelId"] = channel, ["amount"] = amount };
+        await gateway.CallAsync("micropayments.channel.topUp", Of(1));
+        var payment = Of(0.5m);
+        payment["sessionId"] = gateway.Session;
+        await gateway.CallAsync("micropayments.channel.pay", payment);
+        Assert.Equal(0.5m + LocalCluster.Price, await seller.SumAsync("payee", "spent"));
+        await gateway.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = channel });
+        Assert.Equal(0.5m + LocalCluster.Price, await seller.SumAsync("payee", "settled"));
+    }
+
+    [ThoroughFact]
+    public async Task Member_funds_and_closes_on_chain_channels_in_both_directions()
+    {
+        Skip.If(await LocalChain.GetSkipReasonAsync() is not null, "No local chain is available.");
+        await using var chain = await LocalChain.StartAsync(808080);
+        await using var cluster = await LocalCluster.StartAsync(server, chain.Options);
+        var member = await cluster.JoinAsync();
+        foreach (var region in (string[])["payer-channels", "payee-channels"])
+        {
+            // Two channels in different shards are placed on different processes.
+            for (var before = member.ChannelsOf(region); member.ChannelsOf(region) == before; )
+            {
+                var other = await cluster.StartOtherAsync();
+                var (payer, payee) = region == "payer-channels" ? (cluster.Gateway, other) : (other, cluster.Gateway);
+                await chain.FundAsync(payer.Wallet, 1_000_000);
+                await chain.FundAsync(payee.Wallet, 1);
+                var held = await chain.TokensOfAsync(payee.Wallet);
+                var open = new JsonObject
+                {
+                    ["payee"] = payee.Process.PeerId,
+                    ["budget"] = 1,
+                    ["chain"] = 808080,
+                };
+                var channel = (await payer.CallAsync("micropayments.channel.open", open))["channelId"]!.GetValue<string>();
+                Assert.True((await payer.BuyAsync(payee, cluster.Tool.Served))["ok"]!.GetValue<bool>());
+                await payer.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = channel });
+                await Eventually.TrueAsync(async () => await chain.TokensOfAsync(payee.Wallet) == held + 1000, 60);
+                Assert.InRange(cluster.Tool.Served, 1, 16);
+            }
+        }
+    }
+
+    [ThoroughFact]
+    public async Task Member_that_stalls_during_a_write_does_not_hold_the_term_lock_for_long()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        await using var stalled = await PostgresConnection.OpenAsync(
+            PostgresConnection.BuildConnectionString(PostgresServer.Parse(cluster.Database), isPooled: false, applicationName: PostgresConnection.MemberApplicationName)
+        );
+        await using var write = stalled.Command("BEGIN; SELECT hyperspace.hold_term(1, false)");
+        await write.ExecuteNonQueryAsync();
+        await Eventually.TrueAsync(async () =>
+            await PostgresServer.QueryAsync<bool>(cluster.Database, $"SELECT pg_try_advisory_xact_lock({PostgresSchema.FencingLockId})")
+        );
+    }
+
+    [ThoroughFact]
+    public async Task Process_with_a_different_build_or_settings_does_not_join_and_reports_why()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (older, dearer) = (cluster.StartMember(shown: entry => entry with { BuildDigest = "0" }), cluster.StartMember(options => options with { MaxCreditMicro = 1 }));
+        var far = cluster.StartMember(shown: entry => entry with { Address = entry.Address.Replace("127.0.0.1", "192.0.2.1", StringComparison.Ordinal) });
+        await Eventually.TrueAsync(() => older.JoinProblem is not null && dearer.JoinProblem is not null && far.JoinProblem is not null);
+        Assert.Contains("a different build", older.JoinProblem, StringComparison.Ordinal);
+        Assert.Contains("--max-credit", dearer.JoinProblem, StringComparison.Ordinal);
+        Assert.Contains("--cluster-listen", far.JoinProblem, StringComparison.Ordinal);
+        Assert.Single(Akka.Cluster.Cluster.Get(cluster.Gateway.System).State.Members);
+    }
+}

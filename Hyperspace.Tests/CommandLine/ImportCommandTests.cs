@@ -1,0 +1,57 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Tests.Host;
+using Hyperspace.Tests.Transcripts;
+
+namespace Hyperspace.Tests.CommandLine;
+
+/// <summary>Tests <c>hyperspace learn import</c> against a running peer, with Claude Code and Codex transcripts in the home directory.</summary>
+public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>, IDisposable
+{
+    private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("hyperspace-home-");
+
+    [ThoroughFact]
+    public async Task Transcripts_are_previewed_and_recorded_once_after_confirmation()
+    {
+        Copy("claude-code.jsonl", ".claude/projects/-home-jane-src-acme-billing/d8e4e19e.jsonl");
+        Copy("codex.jsonl", ".codex/sessions/2026/12/22/rollout-2026-12-22.jsonl");
+
+        var shown = await ImportAsync();
+        Assert.Contains("[redacted:path].py", shown, StringComparison.Ordinal);
+        Assert.Contains("Pass --yes", shown, StringComparison.Ordinal);
+        Assert.Contains("Nothing was recorded.", shown, StringComparison.Ordinal);
+        Assert.Empty((await QueryRunsAsync("code-change")).AsArray());
+
+        Assert.Contains("Recorded 3 runs.", await ImportAsync("--yes"), StringComparison.Ordinal);
+        var known = await QueryRunsAsync("code-change");
+        Assert.Equal(2, known.AsArray().Count);
+        Assert.Single((await QueryRunsAsync("shell")).AsArray());
+        foreach (var secret in new[] { "jane", "acme", "/home" })
+        {
+            Assert.DoesNotContain(secret, known.ToJsonString(), StringComparison.OrdinalIgnoreCase);
+        }
+
+        var again = JsonNode.Parse(await ImportAsync("--yes", "--json"))!;
+        Assert.Equal((0, 3), (again["runs"]!.AsArray().Count, again["alreadyRecorded"]!.GetValue<int>()));
+        Assert.Equal(2, (await QueryRunsAsync("code-change")).AsArray().Count);
+    }
+
+    public void Dispose() => _home.Delete(recursive: true);
+
+    private void Copy(string sample, string path)
+    {
+        var target = Path.Combine(_home.FullName, path);
+        Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+        File.Copy(TranscriptReaderTests.PathOf(sample), target);
+    }
+
+    private async Task<JsonNode> QueryRunsAsync(string taskType) =>
+        (await peer.CallAsync("selfImproving.query", new JsonObject { ["taskType"] = taskType }))["result"]!;
+
+    private async Task<string> ImportAsync(params string[] options)
+    {
+        var home = new Dictionary<string, string> { ["HOME"] = _home.FullName, ["USERPROFILE"] = _home.FullName };
+        var result = await Cli.RunAsync(home, ["learn", "import", .. options, "--data", peer.DataDirectory]);
+        Assert.True(result.ExitCode == 0, result.Output + result.Errors);
+        return result.Output;
+    }
+}

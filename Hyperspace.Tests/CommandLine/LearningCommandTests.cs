@@ -1,0 +1,116 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json.Nodes;
+using Hyperspace.Tests.Host;
+
+namespace Hyperspace.Tests.CommandLine;
+
+/// <summary>Tests the learning, matrix and reputation commands by running the CLI as a child process.</summary>
+public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
+{
+    private const string TaskType = "greeting";
+    private const string Stranger = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
+
+    // The reputation command shows the same data, together with the reasons.
+    private static readonly string[] MethodsWithoutCommand = ["reputation.get"];
+    private static readonly string[] BuildOnlyCommands = ["api-docs"];
+
+    [ThoroughFact]
+    public async Task Recorded_run_appears_in_the_context_and_the_curriculum()
+    {
+        Assert.Equal(TaskType, (await JsonAsync("follow", TaskType))["taskType"]!.GetValue<string>());
+        Assert.Contains(TaskType, await TextAsync("task-types"), StringComparison.Ordinal);
+        var dry = await TextAsync("record", Run("mail jane@example.org", 1), "--dry-run");
+        Assert.Contains("[redacted:email]", dry, StringComparison.Ordinal);
+        Assert.Contains("Nothing was recorded.", dry, StringComparison.Ordinal);
+        Assert.Empty((await JsonAsync("trajectories", TaskType)).AsArray());
+
+        var failed = (await JsonAsync("record", Run("say hello", 0)))["trajectoryId"]!.GetValue<string>();
+        var recorded = (await JsonAsync("record", Run("say hello", 1)))["trajectoryId"]!.GetValue<string>();
+        Assert.Equal(recorded, (await JsonAsync("trajectories", TaskType, "--input", "hello", "--limit", "1"))[0]!["trajectoryId"]!.GetValue<string>());
+        Assert.Contains("echo", await TextAsync("trajectory", TaskType, failed), StringComparison.Ordinal);
+        Assert.Contains("say hello", await TextAsync("curriculum", TaskType), StringComparison.Ordinal);
+        Assert.Equal(0.5, (await JsonAsync("curriculum", TaskType, "--limit", "1"))[0]!["successRate"]!.GetValue<double>());
+
+        Assert.Contains(":: Greet first.", await TextAsync("reflect", TaskType, "success", "Greet first.", "--run", recorded), StringComparison.Ordinal);
+        Assert.Contains(":: Greet first.", await TextAsync("playbook", TaskType), StringComparison.Ordinal);
+        var context = await TextAsync("context", TaskType, "say hello", "--limit", "8");
+        foreach (var told in new[] { "- Greet first.", "## say hello", "peer/echo {\"message\":\"hi\"} → hi", "contextId ctx_" })
+        {
+            Assert.Contains(told, context, StringComparison.Ordinal);
+        }
+
+        Assert.InRange((await JsonAsync("context", TaskType, "--tokens", "5"))["tokens"]!.GetValue<int>(), 0, 5);
+    }
+
+    [ThoroughFact]
+    public async Task Skill_can_be_registered_found_rated_and_unregistered()
+    {
+        var id = (await JsonAsync("matrix", "register", "skill", "helm-deploy", "Deploys charts to kubernetes.", "--tag", "kubernetes"))[
+            "id"
+        ]!.GetValue<string>();
+        Assert.Contains(id, await TextAsync("matrix", "search", "deploy a chart", "--type", "skill"), StringComparison.Ordinal);
+        Assert.Equal(1, (await JsonAsync("matrix", "feedback", id, "deploy a chart", "up"))["outcomes"]!.GetValue<int>());
+        Assert.Equal(1, (await JsonAsync("matrix", "feedback", $"{Stranger}/helm-deploy", "deploy a chart", "up"))["outcomes"]!.GetValue<int>());
+        Assert.Equal(id, (await JsonAsync("matrix", "unregister", "skill", "helm-deploy"))["id"]!.GetValue<string>());
+        Assert.DoesNotContain((await JsonAsync("matrix", "search", "deploy a chart")).AsArray(), hit => hit!["id"]!.GetValue<string>() == id);
+    }
+
+    [ThoroughFact]
+    public async Task Peer_can_be_rated_and_its_reputation_shown()
+    {
+        Assert.Equal(0, (await JsonAsync("rate", "-0.5", "--peer", Stranger))["gossiped"]!.GetValue<int>());
+        var told = await TextAsync("reputation", Stranger);
+        Assert.Contains("ratings", told, StringComparison.Ordinal);
+        var refused = await Cli.RunAsync(null, "rate", "1", "--request", "req_nobody", "--data", peer.DataDirectory);
+        Assert.Equal((1, true), (refused.ExitCode, refused.Errors.StartsWith("INVALID_PARAMS: No receipt", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Every_learning_method_has_a_command_or_an_exemption_and_every_command_is_documented()
+    {
+        var root = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", ".."));
+        var verbs = string.Concat(Directory.EnumerateFiles(Path.Combine(root, "Hyperspace.Host", "CommandLine"), "*.cs").Select(File.ReadAllText));
+        string[] prefixes = ["selfImproving.", "learning.", "matrix.", "reputation."];
+        var without = peer
+            .Methods.Select(method => method.Name)
+            .Where(name =>
+                Array.Exists(prefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)) && !verbs.Contains($"\"{name}\"", StringComparison.Ordinal)
+            );
+        Assert.Equal(MethodsWithoutCommand, without);
+
+        var page = await File.ReadAllTextAsync(Path.Combine(root, "docs", "command-line.md"));
+        var listed = CommandTree.GetLeafCommands(CommandTree.CreateRoot()).Where(verb => !verb.Verb.Hidden).Select(verb => string.Join(' ', verb.Path)).Except(BuildOnlyCommands).ToList();
+        Assert.Contains("curriculum", listed);
+        Assert.Contains("ledger close-round", listed);
+        Assert.All(listed, verb => Assert.Matches($@"`{verb}[ `]", page));
+    }
+
+    private static string Run(string input, int reward) =>
+        new JsonObject
+        {
+            ["taskType"] = TaskType,
+            ["input"] = input,
+            ["steps"] = new JsonArray(
+                new JsonObject
+                {
+                    ["name"] = "peer/echo",
+                    ["input"] = new JsonObject { ["message"] = "hi" },
+                    ["output"] = "hi",
+                    ["ok"] = reward > 0,
+                }
+            ),
+            ["output"] = "hi",
+            ["reward"] = reward,
+        }.ToJsonString();
+
+    private static string ThisFile([CallerFilePath] string file = "") => file;
+
+    private async Task<string> TextAsync(params string[] arguments)
+    {
+        var result = await Cli.RunAsync(null, [.. arguments, "--data", peer.DataDirectory]);
+        Assert.True(result.ExitCode == 0, result.Output + result.Errors);
+        return result.Output;
+    }
+
+    private async Task<JsonNode> JsonAsync(params string[] arguments) => JsonNode.Parse(await TextAsync([.. arguments, "--json"]))!;
+}

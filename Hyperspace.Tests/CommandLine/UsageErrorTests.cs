@@ -1,0 +1,101 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+
+namespace Hyperspace.Tests.CommandLine;
+
+public class UsageErrorTests
+{
+    [Theory]
+    [InlineData("", "")]
+    [InlineData("invoke|x|{", "JSON object")]
+    [InlineData("invoke|x|[1]", "JSON object")]
+    [InlineData("session|begin|much", "amount")]
+    [InlineData("session|begin|1|--currency|usdc", "uppercase")]
+    [InlineData("start|--api-port|99999", "--api-port")]
+    [InlineData("start|--profile|foo", "--profile")]
+    [InlineData("start|--listen|nowhere", "--listen")]
+    [InlineData("start|--relay|/ip4/127.0.0.1/tcp/1", "--relay")]
+    [InlineData("start|--relay-bytes|many", "--relay-bytes")]
+    [InlineData("start|--reflector|openai=http://127.0.0.1:1/v1", "--reflector")]
+    [InlineData("start|--reflector|ollama=ftp://127.0.0.1,model=m", "--reflector")]
+    [InlineData("start|--embedder|ollama=http://127.0.0.1:1", "--embedder")]
+    [InlineData("start|--embedder|onnx=/nowhere/at/all", "model.onnx")]
+    [InlineData("discover|x|--min-score|2", "--min-score")]
+    [InlineData("discover|x|--max-price|much", "amount")]
+    [InlineData("record|not json", "JSON object")]
+    [InlineData("record|[1]", "JSON object")]
+    [InlineData("reflect|greeting|maybe|insight", "maybe")]
+    [InlineData("matrix|register|tool|name|text", "tool")]
+    [InlineData("rate|2|--peer|x", "VALUE")]
+    [InlineData("rate|1", "exactly one")]
+    [InlineData("rate|1|--peer|x|--session|y", "exactly one")]
+    [InlineData("tools|import|npx|-y|@scope/server", "Unknown option '-y'")]
+    [InlineData("tools|import|npx|-y|@scope/server", "put -- before SERVER")]
+    [InlineData("task|serve|shout|python3 shout.py", "after --")]
+    [InlineData("net|--listen|nowhere", "--listen")]
+    [InlineData("net|--seed|-1", "--seed")]
+    [InlineData("net|--dht-mode|both", "server or client")]
+    [InlineData("net|--message-id|go", "js or spec")]
+    [InlineData("net|--dht-protocol|kad", "--dht-protocol")]
+    public async Task Usage_error_exits_with_code_2_and_one_line(string arguments, string named)
+    {
+        var result = await Cli.RunAsync(null, arguments.Split('|', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Equal(2, result.ExitCode);
+        Assert.Contains(named, result.Errors, StringComparison.Ordinal);
+        Assert.Single(result.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Empty(result.Output);
+    }
+
+    [Fact]
+    public void No_command_accepts_an_unknown_option_as_an_argument()
+    {
+        const string Misspelled = "--no-such-option";
+        var root = CommandTree.CreateRoot();
+        var verbs = CommandTree.GetLeafCommands(root).ToList();
+        Assert.True(verbs.Count > 40);
+        foreach (var (path, verb) in verbs)
+        {
+            var given = verb.Arguments.Select(Sample).ToList();
+            var before = root.Parse([.. path, .. given]).Errors.Select(error => error.Message).ToList();
+            for (var at = 0; at <= given.Count; at++)
+            {
+                string[] line = [.. path, .. given.Take(at), Misspelled, .. given.Skip(at)];
+                Assert.Contains(root.Parse(line).Errors, error => !before.Contains(error.Message));
+            }
+        }
+
+        static string Sample(Argument argument) =>
+            argument.ValueType == typeof(JsonObject) ? "{}"
+            : argument.ValueType == typeof(double) ? "1"
+            : argument.Name == "OUTCOME" ? "success"
+            : "x";
+    }
+
+    [Theory]
+    [InlineData("HYPERSPACE_API_PORT", "abc")]
+    [InlineData("HYPERSPACE_PROFILE", "foo")]
+    [InlineData("HYPERSPACE_LOG", "zz")]
+    public async Task Invalid_environment_variable_is_a_usage_error_that_names_the_variable(string name, string value)
+    {
+        var directory = Directory.CreateTempSubdirectory("hyperspace-usage-");
+        var result = await Cli.RunAsync(
+            new Dictionary<string, string> { [name] = value },
+            "start",
+            "--data",
+            directory.FullName,
+            "--listen",
+            "/ip4/127.0.0.1/tcp/0"
+        );
+        directory.Delete(recursive: true);
+        Assert.Equal(2, result.ExitCode);
+        Assert.Contains(name, result.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Usage_error_is_printed_as_json_with_the_json_option()
+    {
+        var result = await Cli.RunAsync(null, "session", "begin", "--json");
+        Assert.Equal(2, result.ExitCode);
+        Assert.Equal("USAGE", JsonNode.Parse(result.Output)!["error"]!["code"]!.GetValue<string>());
+    }
+}

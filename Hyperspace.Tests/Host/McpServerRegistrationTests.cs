@@ -1,0 +1,106 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Tests.Interop;
+
+namespace Hyperspace.Tests.Host;
+
+/// <summary>Tests MCP server registration through the API of a real peer.</summary>
+public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixture partner) : IClassFixture<PeerProcessFixture>, IClassFixture<McpServersFixture>
+{
+    [SkippableFact]
+    public async Task Registration_without_a_tool_list_offers_nothing_and_lists_the_available_tools()
+    {
+        var folder = Directory.CreateTempSubdirectory("hyperspace-mcp-");
+        var answer = await RegisterAsync(partner.Filesystem(folder.FullName), null);
+        Assert.Empty(answer["toolIds"]!.AsArray());
+        Assert.Contains("write_file", answer["available"]!.AsArray().Select(n => n!.GetValue<string>()));
+        Assert.Contains("\"tools\":[\"*\"] to offer all", answer["note"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.DoesNotContain(await NamesAsync(), n => n.Contains("write_file", StringComparison.Ordinal));
+        answer = await RegisterAsync(partner.Filesystem(folder.FullName), ["read_text_file"]);
+        Assert.Single(answer["toolIds"]!.AsArray());
+        folder.Delete(recursive: true);
+    }
+
+    [SkippableFact]
+    public async Task Tool_that_requires_an_MCP_task_is_skipped_with_a_reason()
+    {
+        var answer = await RegisterAsync(partner.Everything(), ["*"]);
+        Assert.DoesNotContain("simulate-research-query", answer["toolIds"]!.ToJsonString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "'simulate-research-query' was not registered. The bridge cannot run this tool",
+            answer["skipped"]!.ToJsonString(new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }),
+            StringComparison.Ordinal
+        );
+    }
+
+    [ThoroughFact]
+    public async Task Offered_tools_follow_changes_to_the_servers_tool_list()
+    {
+        var ids = (await RegisterAsync(partner.Node("odd-server.mjs"), ["*"]))["toolIds"]!.AsArray().Select(id => id!.GetValue<string>());
+        var relist = ids.Single(id => id.EndsWith(".relist", StringComparison.Ordinal));
+        var prefix = relist[(relist.IndexOf('/', StringComparison.Ordinal) + 1)..^"relist".Length];
+        await InvokeAsync(relist, new JsonObject { ["without"] = new JsonArray("silent"), ["with"] = new JsonArray("fresh") });
+        await Eventually.TrueAsync(async () => (await NamesAsync()) is var names && names.Contains(prefix + "fresh") && !names.Contains(prefix + "silent"));
+        await InvokeAsync(relist, new JsonObject { ["without"] = new JsonArray("fresh"), ["with"] = new JsonArray("silent") });
+        await Eventually.TrueAsync(async () => (await NamesAsync()) is var names && !names.Contains(prefix + "fresh") && names.Contains(prefix + "silent"));
+    }
+
+    [SkippableFact]
+    public async Task Only_selected_tools_count_toward_the_tool_limit()
+    {
+        var spec = partner.Node("odd-server.mjs", "{}") with { Env = new Dictionary<string, string> { ["TOOLS"] = "604" } };
+        Assert.Single((await RegisterAsync(spec, ["fine"]))["toolIds"]!.AsArray());
+        Assert.Contains("Select fewer tools", (await CallAsync(spec, ["*"]))["error"]!["message"]!.GetValue<string>(), StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
+    public async Task Slow_server_start_is_reported_as_background_work()
+    {
+        var spec = partner.Node("odd-server.mjs", "{}") with { Args = ["-e", "console.error('fetching 12 packages'); setTimeout(() => {}, 20000)"] };
+        var registration = CallAsync(spec, ["*"], startTimeoutMs: 5000);
+        await Eventually.TrueAsync(async () =>
+            (await peer.CallAsync("node.info"))["result"]!["underway"]!.AsArray().Any(work => $"{work!["said"]}" == "fetching 12 packages")
+        );
+        Assert.Equal("BRIDGE_STARTING", (await registration)["error"]!["data"]!["code"]!.GetValue<string>());
+    }
+
+    private async Task<JsonNode> RegisterAsync(McpServerSpec spec, string[]? tools)
+    {
+        var answer = await CallAsync(spec, tools);
+        return answer["result"] ?? throw new InvalidOperationException(answer.ToJsonString());
+    }
+
+    private Task<JsonNode> CallAsync(McpServerSpec spec, string[]? tools, int? startTimeoutMs = null) =>
+        peer.CallAsync(
+            "bridge.registerMCPServer",
+            new JsonObject
+            {
+                ["url"] = spec.Url,
+                ["args"] = JsonSerializer.SerializeToNode(spec.Args),
+                ["env"] = JsonSerializer.SerializeToNode(spec.Env),
+                ["tools"] = JsonSerializer.SerializeToNode(tools),
+                ["startTimeoutMs"] = startTimeoutMs,
+            }
+        );
+
+    private async Task InvokeAsync(string toolId, JsonObject parameters)
+    {
+        var session = (await peer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["result"]![
+            "id"
+        ]!.GetValue<string>();
+        var answer = await peer.CallAsync(
+            "tool.invoke",
+            new JsonObject
+            {
+                ["toolId"] = toolId,
+                ["params"] = parameters,
+                ["sessionId"] = session,
+            }
+        );
+        Assert.True(answer["result"]?["ok"]?.GetValue<bool>(), answer.ToJsonString());
+    }
+
+    private async Task<IReadOnlyList<string>> NamesAsync() =>
+        [.. (await peer.CallAsync("tool.list"))["result"]!.AsArray().Select(t => t!["name"]!.GetValue<string>())];
+}

@@ -1,0 +1,12 @@
+using Akka.Configuration;
+using Akka.TestKit.Xunit2;
+
+namespace Hyperspace.Tests;
+
+/// <summary>An Akka test kit that uses the same timeout as the other tests, so that expectations do not time out on a busy machine.</summary>
+public abstract class LongTimeoutTestKit : TestKit
+{
+    /// <param name="settings">Additional actor system settings, in HOCON.</param>
+    protected LongTimeoutTestKit(string settings = "")
+        : base(ConfigurationFactory.ParseString($"akka.test {{ single-expect-default = 20s, default-timeout = 20s, filter-leeway = 20s }}\n{settings}")) { }
+}

@@ -1,0 +1,109 @@
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests.Reputation;
+
+namespace Hyperspace.Tests.Memory;
+
+public class MaliciousReplicaTests
+{
+    [Fact]
+    public async Task Replica_that_fabricates_results_cannot_hide_a_note()
+    {
+        await using var mesh = await MemoryMesh.StartAsync(4);
+        await mesh.Members[1].StoreAsync("The ferry leaves at noon.");
+        mesh.Members[0].Node.Handle(RpcMethods.MemoryRecall, RespondWithFakeCandidates);
+        Assert.Equal(["The ferry leaves at noon."], await mesh.Members[2].RecallAsync("ferry"));
+    }
+
+    /// <summary>
+    /// Each replica claims to have the best note but omits its content. It then stalls until every replica has received the follow-up request.
+    /// </summary>
+    [Fact]
+    public async Task Omitted_notes_are_requested_from_all_replicas_concurrently()
+    {
+        await using var mesh = await MemoryMesh.StartAsync(4);
+        await mesh.Members[0].StoreAsync("The ferry leaves at noon.");
+        var (asked, askedAgain) = (0, 0);
+        var together = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        foreach (var replica in mesh.Members.Skip(1))
+        {
+            replica.Node.Handle(RpcMethods.MemoryRecall, StallAsync);
+        }
+
+        Assert.Equal(["The ferry leaves at noon."], await mesh.Members[0].RecallAsync("ferry"));
+        Assert.InRange(askedAgain, 2, asked);
+
+        async IAsyncEnumerable<ReadOnlyMemory<byte>> StallAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+        {
+            var request = MemoryRecallRequest.Parser.ParseFrom(call.Payload.Span);
+            if (request.Enclosed > 0)
+            {
+                yield return CreateFakeReply(request.Terms.Count, 1, (byte)Interlocked.Increment(ref asked));
+                yield break;
+            }
+
+            if (Interlocked.Increment(ref askedAgain) == asked)
+            {
+                together.SetResult();
+            }
+
+            await together.Task.WaitAsync(cancellationToken);
+            yield return CreateFakeReply(request.Terms.Count, 1, 0);
+        }
+    }
+
+    [Theory]
+    [InlineData(0UL, true)]
+    [InlineData(4_000_000_000_000UL, true)]
+    [InlineData(1UL << 62, false)]
+    public void Note_with_an_out_of_range_expiry_is_rejected(ulong expiresMs, bool isNote)
+    {
+        var item = new MemoryItem
+        {
+            Scope = ByteString.CopyFrom(new byte[16]),
+            Seq = 1,
+            ExpiresMs = expiresMs,
+            Open = new MemoryContent { Text = "Tomorrow." },
+        };
+        var envelope = SignedEnvelope.Seal(RatingsTests.CreateIdentity(1).Keys, EnvelopeTypes.Memory, item.ToByteArray(), new HybridTime(1, 1));
+        Assert.Equal(isNote, MemoryRecord.Open(envelope.Bytes, out _) is not null);
+    }
+
+    // // Fills the response with the maximum number of perfectly matching candidates, none of which exists.
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> RespondWithFakeCandidates(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await Task.CompletedTask;
+        yield return CreateFakeReply(MemoryRecallRequest.Parser.ParseFrom(call.Payload.Span).Terms.Count, 200, 0);
+    }
+
+    private static byte[] CreateFakeReply(int terms, int candidates, byte first)
+    {
+        var counts = new MemoryCounts
+        {
+            Count = 1000,
+            Length = 1000,
+            WithTerm = { new uint[terms] },
+        };
+        var reply = new MemoryRecallReply { Items = counts, Scopes = counts };
+        for (var i = 0; i < candidates; i++)
+        {
+            reply.Candidates.Add(
+                new MemoryCandidate
+                {
+                    Id = ByteString.CopyFrom([(byte)(first + i), .. new byte[31]]),
+                    Frequencies = { Enumerable.Repeat(1e9f, terms) },
+                    Length = 1,
+                    ScopeFrequencies = { Enumerable.Repeat(1_000_000u, terms) },
+                    ScopeLength = 1,
+                }
+            );
+        }
+
+        return reply.ToByteArray();
+    }
+}

@@ -1,0 +1,45 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Memory.Placement;
+using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Tests.Memory;
+
+public class RecallDeduplicationTests
+{
+    [Fact]
+    public async Task Replica_searches_a_vnode_only_if_its_fingerprint_differs_from_the_callers()
+    {
+        await using var mesh = await MemoryMesh.StartAsync(2);
+        var vnode = NoteId.Parse(await mesh.Members[0].StoreAsync("The ferry leaves at noon."))!.Value.Vnode;
+        var (caller, replica) = (mesh.Members[0].Node, mesh.Members[1].Node.LocalPeer);
+        var fingerprint = 0UL;
+        await Eventually.TrueAsync(async () => (fingerprint = await FingerprintAsync()) != 0, what: "the replica has the note");
+        Assert.Equal(0, await FoundAsync(fingerprint));
+        Assert.Equal(1, await FoundAsync(fingerprint + 1));
+
+        // // A peer on an older version sends no fingerprints.
+        Assert.Equal(1, await FoundAsync());
+
+        async Task<ulong> FingerprintAsync()
+        {
+            var announcement = await caller.CallUnaryAsync(replica, RpcMethods.MemoryHolder, default, TimeSpan.FromSeconds(20));
+            return ReplicaAnnouncements.OpenDirect(replica, announcement, DateTimeOffset.UtcNow)!.Replica.GetContent(vnode).Fingerprint;
+        }
+
+        async Task<int> FoundAsync(params ulong[] searched)
+        {
+            var request = new MemoryRecallRequest
+            {
+                Terms = { MemoryPeer.Words.GetQueryTerms("ferry") },
+                Uncounted = { (uint)vnode },
+                Searched = { searched },
+                Limit = 10,
+            };
+            var answer = await caller.CallUnaryAsync(replica, RpcMethods.MemoryRecall, request.ToByteArray(), TimeSpan.FromSeconds(20));
+            return MemoryRecallReply.Parser.ParseFrom(answer.Span).Candidates.Count;
+        }
+    }
+}

@@ -1,0 +1,183 @@
+using Akka.Actor;
+using Google.Protobuf;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Watch;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Interop;
+using Hyperspace.Tests.Micropayments.Channels;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Tests.Micropayments.Watch;
+
+/// <summary>
+/// Tests that accepted vouchers are settled at a threshold and when the payer requests a close, so that a payee loses nothing by going offline.
+/// </summary>
+public sealed class ChannelWatchPolicyTests
+{
+    private const ulong ChainId = 808080;
+    private static readonly ChannelWatchPolicy FastPolicy = new() { Interval = TimeSpan.FromMilliseconds(50), SettleThresholdMicro = 500 };
+
+    [Theory]
+    [InlineData(true, ChannelPhase.Open, 499UL, 0UL, 0UL, 0)]
+    [InlineData(true, ChannelPhase.Open, 500UL, 0UL, 0UL, 2)]
+    [InlineData(true, ChannelPhase.Open, 900UL, 401UL, 0UL, 0)]
+    [InlineData(true, ChannelPhase.Open, 900UL, 400UL, 0UL, 2)]
+    [InlineData(true, ChannelPhase.Open, 100UL, 900UL, 0UL, 0)]
+    [InlineData(true, ChannelPhase.Open, 900UL, 0UL, 7UL, 1)]
+    [InlineData(true, ChannelPhase.Open, 0UL, 0UL, 7UL, 1)]
+    [InlineData(true, ChannelPhase.Closing, 900UL, 0UL, 7UL, 1)]
+    [InlineData(true, ChannelPhase.Closing, 900UL, 0UL, 0UL, 0)]
+    [InlineData(true, ChannelPhase.Closed, 900UL, 0UL, 7UL, 0)]
+    [InlineData(false, ChannelPhase.Open, 900UL, 0UL, 7UL, 0)]
+    public void Watch_step_is_chosen_from_the_channel_state(
+        bool onChain,
+        ChannelPhase phase,
+        ulong accepted,
+        ulong settled,
+        ulong closeRequestedAt,
+        int step
+    )
+    {
+        var view = new PayeeChannelView(
+            new("0x"),
+            new("p"),
+            phase == ChannelPhase.Open,
+            Amount.MicroUsdc(1000),
+            Amount.MicroUsdc(accepted),
+            Amount.MicroUsdc(0),
+            1,
+            false,
+            Amount.MicroUsdc(0)
+        )
+        {
+            OnChain = onChain,
+            Phase = phase,
+            Settled = Amount.MicroUsdc(settled),
+            CloseRequestedAt = closeRequestedAt,
+        };
+        Assert.Equal((ChannelWatchAction)step, FastPolicy.Decide(view));
+    }
+
+    [SkippableFact]
+    public async Task Accepted_amount_is_settled_once_when_it_reaches_the_threshold()
+    {
+        await using var on = await Payee.StartAsync("threshold");
+        await on.SubmitVoucherAsync(499);
+        await on.WaitForPollsAsync();
+        Assert.Equal(0, await on.Channel.TokensOfPayee());
+        await on.SubmitVoucherAsync(700);
+        await Eventually.TrueAsync(async () => await on.Channel.TokensOfPayee() == 700);
+        await on.SubmitVoucherAsync(1100);
+        await on.WaitForPollsAsync();
+        await on.Engine.RestartAsync();
+        await on.WaitForPollsAsync();
+        Assert.Equal(700, await on.Channel.TokensOfPayee());
+        await on.SubmitVoucherAsync(1200);
+        await Eventually.TrueAsync(async () => await on.Channel.TokensOfPayee() == 1200);
+        Assert.Equal(2UL, await on.Channel.Chain.Node.GetTransactionCountAsync(on.Wallet.Address, pending: true, default));
+    }
+
+    [SkippableFact]
+    public async Task Close_request_claims_the_accepted_amount_and_refunds_the_rest()
+    {
+        await using var on = await Payee.StartAsync("closing");
+        await on.SubmitVoucherAsync(321);
+        await on.Channel.PayerSends(EscrowCalls.RequestClose(on.Channel.Id));
+        await Eventually.TrueAsync(async () => (await on.Channel.ChannelAsync()).Finalized);
+        Assert.Equal(321, await on.Channel.TokensOfPayee());
+        Assert.Equal(on.Channel.FundedWith - 321, await on.Channel.TokensOfPayer());
+        await Eventually.TrueAsync(async () => await on.ViewAsync() is { Phase: ChannelPhase.Closed, Settled.MicroUnits: 321, Refunded.MicroUnits: 4_679 });
+    }
+
+    [SkippableFact]
+    public async Task Close_request_while_the_payee_is_offline_is_settled_after_a_restart()
+    {
+        await using var on = await Payee.StartAsync("asleep");
+        await on.SubmitVoucherAsync(400);
+        await on.Engine.StopAsync();
+        await on.Channel.PayerSends(EscrowCalls.RequestClose(on.Channel.Id));
+        await on.Channel.Chain.AdvanceAsync(TimeSpan.FromMinutes(10));
+        await on.Engine.StartAgainAsync();
+        await Eventually.TrueAsync(async () => (await on.Channel.ChannelAsync()).Finalized);
+        Assert.Equal(400, await on.Channel.TokensOfPayee());
+    }
+
+    /// <summary>A peer that is the payee of one escrow channel.</summary>
+    internal sealed record Payee(EngineFixture Engine, EscrowChannelFixture Channel, Secp256k1Wallet Wallet) : IAsyncDisposable
+    {
+        private ChannelId Id => ChannelIds.ToId(Channel.Id);
+
+        private PayerId PayerId => ChannelIds.GetPayerId(ChainId, Channel.Payer.Address.Span);
+
+        public static async Task<Payee> StartAsync(string label, ulong deposit = 5_000)
+        {
+            var chain = await LocalChain.StartAsync(ChainId);
+            var channel = await EscrowChannelFixture.OpenAsync(chain, label, deposit);
+            var identity = IdentityOf(channel.Payee);
+            var engine = await EngineFixture.StartAsync(
+                builder =>
+                    builder
+                        .WithChains(new ChainPollingOptions { PollInterval = TimeSpan.FromMilliseconds(50) })
+                        .WithMicropayments()
+                        .WithChannelsOnChain(new PeerOptions { DataDirectory = "", Chains = [chain.Options] }, FastPolicy, TimeSpan.FromMilliseconds(50)),
+                services => services.AddSingleton(identity).AddSingleton(new LoopbackNetwork().Join(identity.PeerId)).AddChains(),
+                options => options with { Chains = [chain.Options] }
+            );
+            var payee = new Payee(engine, channel, channel.Payee);
+            Assert.IsType<PayeeChannelView>(await payee.AskAsync(new PayeeChannelCommands.OpenOnChain(payee.Id, ChainId, ChannelDomain.Native)));
+            return payee;
+        }
+
+        public Task<object> AskAsync(object message) => Engine.Get<ActorKeys.PayeeChannels>().Ask<object>(message, EngineFixture.Timeout);
+
+        public async Task SubmitVoucherAsync(ulong cumulative) =>
+            Assert.IsType<VoucherAccepted>(
+                await AskAsync(
+                    new PayeeChannelCommands.AddToBalance(
+                        Id,
+                        PayerId,
+                        new Voucher
+                        {
+                            ChannelId = ByteString.CopyFrom(Channel.Id),
+                            CumulativeMicro = cumulative,
+                            Signature = ByteString.CopyFrom(Channel.Voucher(cumulative)),
+                        }
+                    )
+                )
+            );
+
+        public async Task<PayeeChannelView> ViewAsync() => (PayeeChannelView)await AskAsync(new PayeeChannelCommands.Get(Id, null));
+
+        /// <summary>Waits for a few poll intervals of the channel watcher.</summary>
+        public async Task WaitForPollsAsync()
+        {
+            var watch = Engine.Get<ActorKeys.ChannelWatch>();
+            for (var i = 0; i < 3; i++)
+            {
+                await watch.Ask<ActorIdentity>(new Identify(i), EngineFixture.Timeout);
+                await AskAsync(new PayeeChannelCommands.Refresh(Id));
+                await Task.Delay(FastPolicy.Interval);
+            }
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await Engine.DisposeAsync();
+            await Channel.Chain.DisposeAsync();
+        }
+
+        private static PeerIdentity IdentityOf(Secp256k1Wallet wallet)
+        {
+            var keys = ChannelPair.Payee.Keys;
+            return new PeerIdentity(keys, wallet, IdentityBindings.Create(keys, wallet, DateTimeOffset.UnixEpoch.AddDays(20_000)));
+        }
+    }
+}

@@ -1,0 +1,156 @@
+using System.Text.Json;
+using Hyperspace.Actors.Tools.A2a;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+
+namespace Hyperspace.Tests.Tools;
+
+/// <summary>Tests calls to A2A agents that respond differently from the official SDKs. The interop tests cover the SDKs.</summary>
+public sealed class A2aRunnerTests : IDisposable
+{
+    private readonly AgentHttp _http = new();
+
+    public void Dispose() => _http.Dispose();
+
+    [Theory]
+    [InlineData("""{"result":{"task":{"id":"1","status":{"state":"TASK_STATE_COMPLETED"},"artifacts":[{"parts":[{"text":"no context"}]}]}}}""", "no context")]
+    [InlineData("""{"result":{"task":{"id":"1","status":{"state":"TASK_STATE_COMPLETED","message":{"parts":[{"text":"said"}]}}}}}""", "said")]
+    [InlineData("""{"result":{"message":{"role":"ROLE_AGENT","parts":[{"data":null}]}}}""", "null")]
+    [InlineData(
+        """{"result":{"kind":"message","role":"agent","parts":[{"kind":"file","file":{"uri":"https://a/b.pdf"}}]}}""",
+        "[resource_link b.pdf https://a/b.pdf]"
+    )]
+    [InlineData(
+        """{"result":{"task":{"id":"1","status":{"state":"TASK_STATE_REJECTED"}}}}""",
+        "TOOL_FAILED: The agent's task ended in state rejected without an error message."
+    )]
+    [InlineData("""{"error":{"code":-32001,"message":"Task not found"}}""", "TOOL_FAILED: The agent rejected the message. Task not found")]
+    [InlineData("""{"result":{}}""", "BRIDGE_FAILED: The agent's response contains neither a message nor a task.")]
+    [InlineData("<html>", "BRIDGE_FAILED: The agent's response is not valid JSON.")]
+    [InlineData("""["\ud800"]""", "BRIDGE_FAILED: The agent's response is not a JSON object.")]
+    public async Task Minimal_or_malformed_response_is_mapped_to_content_or_an_error(string response, string expected)
+    {
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", () => Results.Content(response, "application/json")));
+        var run = await CallAsync(site, """{"message":"go"}""");
+        Assert.Equal(expected, run.Error ?? run.Content);
+    }
+
+    [Fact]
+    public async Task Credentials_are_sent_to_the_agent_and_redacted_from_its_response()
+    {
+        await using var site = await LoopbackSite.StartAsync(app =>
+            app.MapPost("/", (HttpRequest request) =>
+                request.Headers.Authorization == "Bearer right-token"
+                    ? Results.Text("""{"result":{"message":{"role":"ROLE_AGENT","parts":[{"text":"in"}]}}}""")
+                    : Results.Json(new { error = new { code = 401, message = $"'{request.Headers.Authorization}' is no good" } }, statusCode: 401)
+            )
+        );
+        Assert.Equal("in", (await CallAsync(site, """{"message":"go"}""", "Bearer right-token")).Content);
+        var refused = await CallAsync(site, """{"message":"go"}""", "Bearer wrong-token");
+        Assert.Equal("TOOL_FAILED: The agent requires valid credentials. The server returned 401 Unauthorized: '[secret]' is no good", refused.Error);
+    }
+
+    /// <summary>Covers a problem that users reported: the card declares A2A 1.0, but the agent implements 0.3.</summary>
+    [Fact]
+    public async Task Agent_whose_card_declares_the_wrong_version_is_called_with_the_other_version()
+    {
+        List<string?> methods = [];
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", (JsonElement call) =>
+            {
+                methods.Add(call.GetProperty("method").GetString());
+                return methods[^1] == "message/send"
+                    ? """{"result":{"kind":"message","role":"agent","parts":[{"kind":"text","text":"old"}]}}"""
+                    : """{"error":{"code":-32601,"message":"Method not found"}}""";
+            }));
+        Assert.Equal("old", (await CallAsync(site, """{"message":"go"}""")).Content);
+        Assert.Equal(["SendStreamingMessage", "SendMessage", "message/send"], methods);
+    }
+
+    [Fact]
+    public async Task Canceling_the_call_cancels_the_agent_task()
+    {
+        using var caller = new CancellationTokenSource();
+        List<string> calls = [];
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", (JsonElement call) =>
+            {
+                calls.Add($"{call.GetProperty("method")} {call.GetProperty("params").TextOf("id")}");
+                if (calls.Count == 3)
+                {
+                    caller.Cancel();
+                }
+
+                return """{"result":{"id":"7","status":{"state":"TASK_STATE_WORKING"}}}""";
+            }));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => CallAsync(site, """{"message":"go"}""", cancellationToken: caller.Token));
+        Assert.Equal(["SendStreamingMessage ", "GetTask 7", "GetTask 7", "CancelTask 7"], calls);
+    }
+
+    [Fact]
+    public async Task Short_caller_supplied_context_id_is_rejected()
+    {
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", () => "{}"));
+        Assert.StartsWith(ErrorCodes.InvalidParams, (await CallAsync(site, """{"message":"go","contextId":"chat"}""")).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Card_is_fetched_from_the_agent_url_with_credentials_only_after_a_401()
+    {
+        List<string> seen = [];
+        await using var site = await LoopbackSite.StartAsync(app =>
+        {
+            app.MapGet("/open/.well-known/agent-card.json", (HttpRequest request) => Card(request, "open"));
+            app.MapGet("/closed.json", (HttpRequest request) => request.Headers.Authorization.Count == 0 ? Results.Unauthorized() : Card(request, "closed"));
+            app.MapGet("/page", () => Results.Content("<html>", "text/html"));
+            app.MapGet("/long.json", () => Results.Text($$"""{"name":"{{new string('x', 70_000)}}"}"""));
+            app.MapGet("/moved.json", () => Results.Redirect("http://elsewhere.example/card.json"));
+        });
+        var address = site.Urls.Single();
+        Assert.Equal("open", (await ReadAsync($"{address}/open/")).Profile?.Name);
+        Assert.Equal("closed", (await ReadAsync($"{address}/closed.json")).Profile?.Name);
+        Assert.Equal(["", "Bearer token"], seen);
+        foreach (
+            var (path, expectedError) in new[]
+            {
+                ("/page", "is not an agent card"),
+                ("/long.json", "exceeds 65536 bytes"),
+                ("/moved.json", "a redirect to http://elsewhere.example"),
+            }
+        )
+        {
+            var refusal = (await ReadAsync(address + path)).Refusal;
+            Assert.Equal(ErrorCodes.BridgeFailed, refusal?.Code);
+            Assert.Contains(expectedError, refusal!.Message, StringComparison.Ordinal);
+        }
+
+        IResult Card(HttpRequest request, string name)
+        {
+            seen.Add(request.Headers.Authorization.ToString());
+            return Results.Text($$"""{"name":"{{name}}","url":"http://127.0.0.1:1/"}""");
+        }
+
+        Task<ReadCard> ReadAsync(string url) =>
+            new CardReader(_http).ReadAsync(
+                new ToolCommands.AnnounceAgent(url, Amount.MicroUsdc(0), [], new Dictionary<string, string> { ["Authorization"] = "Bearer token" })
+            );
+    }
+
+    private async Task<ToolRun> CallAsync(WebApplication agent, string parameters, string? authorization = null, CancellationToken cancellationToken = default)
+    {
+        var headers = authorization is null ? [] : new Dictionary<string, string> { ["Authorization"] = authorization };
+        var where = new AgentInterface(agent.Urls.Single(), IsRest: false, IsLegacy: false, "", Streams: true);
+        var tool = new ToolDefinition("agent", "", [], A2aRunner.InputSchema, Amount.MicroUsdc(0));
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(TimeSpan.FromSeconds(20));
+        return await new A2aRunner(_http, TimeProvider.System).RunAsync(
+            tool,
+            new A2aConfiguration(where, headers, false).ToString(),
+            parameters,
+            timeout.Token
+        );
+    }
+}

@@ -1,0 +1,208 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Tests.CommandLine;
+using Hyperspace.Tests.Host;
+using Hyperspace.Tests.Loop;
+
+namespace Hyperspace.Tests.Tools.Invocation;
+
+/// <summary>Tests with two full peers that a call repeated with the same idempotency key runs once, is paid once and always returns its result.</summary>
+public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixture seller)
+    : IClassFixture<PeerProcessFixture>,
+        IClassFixture<PaidPeerFixture>,
+        IAsyncLifetime
+{
+    private string _session = "";
+    private int _served;
+
+    public async Task InitializeAsync()
+    {
+        await buyer.CallAsync("node.connect", new JsonObject { ["multiaddr"] = seller.Peer.Address.ToString() });
+        _session = (await buyer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 5 } }))["result"]!["id"]!.GetValue<string>();
+        _served = seller.Tool.Served;
+    }
+
+    public Task DisposeAsync()
+    {
+        seller.Tool.Padding = 0;
+        return Task.CompletedTask;
+    }
+
+    public static TheoryData<string, decimal, int> Tools =>
+        new()
+        {
+            { "paid", 0.01m, 0 },
+            { "paid, with a large answer", 0.01m, 600_000 },
+            { "free", 0, 0 },
+            { "free, with a large answer", 0, 600_000 },
+            { "own", 0, 0 },
+            { "own, with a large answer", 0, 600_000 },
+        };
+
+    [Theory]
+    [MemberData(nameof(Tools))]
+    public async Task Repeated_call_returns_the_same_result_and_is_run_paid_and_traced_once(string kind, decimal price, int padding)
+    {
+        seller.Tool.Padding = padding;
+        var tool = await ToolAsync(kind, price);
+        var first = Result(await InvokeAsync(tool, "a", 1));
+        Assert.Equal((true, price), (first["ok"]!.GetValue<bool>(), first["cost"]!.GetValue<decimal>()));
+        foreach (var timeoutMs in new[] { 30_000, 10_000 })
+        {
+            var again = Result(await InvokeAsync(tool, "a", 1, timeoutMs));
+            Assert.Null(again["step"]);
+            Assert.Equal(Normalize(first), Normalize(again));
+        }
+
+        foreach (var (other, number) in new[] { (tool, 2), (await ToolAsync("other " + kind, price), 1) })
+        {
+            Assert.Equal("CONFLICT", CodeOf(await InvokeAsync(other, "a", number)));
+        }
+
+        Assert.Equal((price, 1, _served + 1), await GetTotalsAsync());
+        Assert.Equal($"served {_served + 2}", Result(await InvokeAsync(tool, "b", 2))["content"]!.GetValue<string>().Split('.')[0]);
+        Assert.Equal((2 * price, 2, _served + 2), await GetTotalsAsync());
+    }
+
+    [Theory]
+    [InlineData("paid", 0.01)]
+    [InlineData("free", 0)]
+    [InlineData("own", 0)]
+    public async Task Concurrent_calls_with_the_same_key_share_one_run_even_after_the_first_times_out(string kind, decimal price)
+    {
+        var tool = await ToolAsync(kind, price);
+        using var gate = seller.Tool.Close();
+        var shortDeadlineCall = InvokeAsync(tool, "a", 1, timeoutMs: CountingTool.ShortDeadlineMs);
+        await gate.Reached;
+        var calls = Enumerable.Range(0, 8).Select(_ => InvokeAsync(tool, "a", 1)).ToList();
+        var late = await shortDeadlineCall;
+        Assert.StartsWith("TIMEOUT", CodeOf(late) ?? late["result"]!["error"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("idempotencyKey", late.ToJsonString(), StringComparison.Ordinal);
+
+        gate.Open();
+        Assert.All(await Task.WhenAll(calls), reply => Assert.Equal($"served {_served + 1}", Result(reply)["content"]!.GetValue<string>()));
+        Assert.Equal((price, 1, _served + 1), await GetTotalsAsync());
+    }
+
+    [Fact]
+    public async Task Call_rejected_before_it_ran_can_be_retried_with_the_same_key()
+    {
+        var tool = await ToolAsync("refused", 0.01m);
+        Assert.Equal("PRICE_CHANGED", CodeOf(await InvokeAsync(tool, "a", 1, maxPrice: 0.009m)));
+        Assert.Equal("BUDGET_EXCEEDED", CodeOf(await InvokeAsync(await ToolAsync("too dear", 6m), "a", 1, maxPrice: 6m)));
+        Assert.Equal(0.01m, Result(await InvokeAsync(tool, "a", 1))["cost"]!.GetValue<decimal>());
+    }
+
+    [Fact]
+    public async Task Paid_call_returns_its_result_again_after_a_price_increase_or_session_end()
+    {
+        var tool = await ToolAsync("rising", 0.01m);
+        var first = Result(await InvokeAsync(tool, "a", 1))["content"]!.GetValue<string>();
+        await seller.RegisterAsync("rising", 1m);
+        await buyer.CallAsync("state.end", new JsonObject { ["sessionId"] = _session });
+        Assert.Equal(first, Result(await InvokeAsync(tool, "a", 1))["content"]!.GetValue<string>());
+        Assert.Equal("SESSION_ENDED", CodeOf(await InvokeAsync(tool, "b", 1, maxPrice: 1m)));
+    }
+
+    [Fact]
+    public async Task Invoke_command_is_idempotent_without_a_session()
+    {
+        var tool = await ToolAsync("by-verb", 0.01m);
+        string[] arguments = ["invoke", tool, """{"number":1}""", "--max-price", "0.01", "--idempotency-key", "job 17", "--data", buyer.DataDirectory];
+        for (var again = 0; again < 2; again++)
+        {
+            var result = await Cli.RunAsync(null, arguments);
+            Assert.Equal((0, $"served {_served + 1}"), (result.ExitCode, result.Output.Trim()));
+        }
+
+        Assert.Equal(_served + 1, seller.Tool.Served);
+        arguments[2] = "{}";
+        Assert.Equal("CONFLICT", JsonNode.Parse((await Cli.RunAsync(null, [.. arguments, "--json"])).Output)!["error"]!["code"]!.GetValue<string>());
+    }
+
+    [Fact]
+    public async Task Invoke_command_can_be_retried_with_a_sufficient_budget()
+    {
+        var tool = await ToolAsync("dear-by-verb", 0.5m);
+        string[] arguments = ["invoke", tool, "{}", "--max-price", "0.5", "--idempotency-key", "order 1", "--data", buyer.DataDirectory];
+        Assert.StartsWith("BUDGET_EXCEEDED", (await Cli.RunAsync(null, arguments)).Errors, StringComparison.Ordinal);
+        for (var again = 0; again < 2; again++)
+        {
+            var result = await Cli.RunAsync(null, [.. arguments, "--budget", "1"]);
+            Assert.Equal((0, $"served {_served + 1}"), (result.ExitCode, result.Output.Trim()));
+        }
+    }
+
+    [Fact]
+    public async Task Cached_result_is_returned_after_the_tool_is_unregistered()
+    {
+        await seller.RegisterAsync("gone", 0);
+        await using var caller = await HostilePeer.StartAsync();
+        await caller.DialAsync(seller.Peer.Address.ToString());
+        var call = new ToolInvocation
+        {
+            RequestId = "r1",
+            Tool = "gone",
+            Params = "{}",
+            ToEnd = true,
+        };
+        var first = await caller.InvokeAsync(seller.PeerId, call);
+        await seller.Peer.CallAsync("tool.unregister", new JsonObject { ["name"] = "gone" });
+        Assert.Equal(first[^1].Outcome, (await caller.InvokeAsync(seller.PeerId, call))[^1].Outcome);
+        Assert.Equal("TOOL_NOT_FOUND", (await caller.InvokeAsync(seller.PeerId, new ToolInvocation(call) { RequestId = "r2" }))[^1].Refused.Code);
+    }
+
+    /// <summary>Returns the result as JSON without its duration, step and budget.</summary>
+    private static string Normalize(JsonNode result)
+    {
+        (result["durationMs"], result["step"], result["budget"]) = (null, null, null);
+        return result.ToJsonString();
+    }
+
+    private static JsonNode Result(JsonNode reply) => reply["result"] ?? throw new InvalidOperationException(reply.ToJsonString());
+
+    private static string? CodeOf(JsonNode reply) => reply["error"]?["data"]?["code"]?.GetValue<string>();
+
+    /// <summary>Registers the counting tool on the seller, or locally on the buyer, and returns the tool id.</summary>
+    private async Task<string> ToolAsync(string kind, decimal price)
+    {
+        var name = string.Concat(kind.Select(c => char.IsAsciiLetter(c) ? c : '-'));
+        return !kind.Contains("own", StringComparison.Ordinal)
+            ? await seller.RegisterAsync(name, price)
+            : Result(
+                await buyer.CallAsync(
+                    "tool.register",
+                    new JsonObject
+                    {
+                        ["name"] = name,
+                        ["description"] = "Counts how often it served.",
+                        ["capabilities"] = new JsonArray("count"),
+                        ["inputSchema"] = new JsonObject { ["type"] = "object" },
+                        ["provider"] = new JsonObject { ["type"] = "http", ["url"] = seller.Tool.Url.ToString() },
+                    }
+                )
+            )["toolId"]!.GetValue<string>();
+    }
+
+    private Task<JsonNode> InvokeAsync(string tool, string key, int number, int timeoutMs = 30_000, decimal maxPrice = 0.01m) =>
+        buyer.CallAsync(
+            "tool.invoke",
+            new JsonObject
+            {
+                ["toolId"] = tool,
+                ["params"] = new JsonObject { ["number"] = number },
+                ["sessionId"] = _session,
+                ["idempotencyKey"] = key,
+                ["maxPrice"] = maxPrice,
+                ["timeoutMs"] = timeoutMs,
+            }
+        );
+
+    /// <summary>Returns the session's spent amount, its step count and the number of tool runs.</summary>
+    private async Task<(decimal Spent, int Steps, int Served)> GetTotalsAsync()
+    {
+        var session = Result(await buyer.CallAsync("state.get", new JsonObject { ["sessionId"] = _session }));
+        Assert.Equal(0, session["budget"]!["reserved"]!.GetValue<decimal>());
+        return (session["budget"]!["spent"]!.GetValue<decimal>(), session["trace"]!.AsArray().Count, seller.Tool.Served);
+    }
+}

@@ -1,0 +1,57 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Tests.Tools.Invocation;
+
+/// <summary>Tests the provider's result cache and its limit on in-flight response bytes.</summary>
+public class ToolResultCacheTests
+{
+    private const int Large = 1024 * 1024;
+
+    [Fact]
+    public void Large_results_do_not_evict_small_ones_and_free_results_do_not_evict_paid_ones()
+    {
+        var cache = new OutcomeCache(capacity: 100, maxBytes: Large, maxLargeBytes: 4 * Large);
+        cache.Keep(new("p", "small"), "f", Outcome(10), isPaid: false);
+        for (var i = 0; i < 10; i++)
+        {
+            cache.Keep(new("p", $"paid {i}"), "f", Outcome(Large), isPaid: true);
+            cache.Keep(new("p", $"free {i}"), "f", Outcome(Large), isPaid: false);
+        }
+
+        Assert.NotNull(cache.Find(new("p", "small"), "f").Outcome);
+        Assert.NotNull(cache.Find(new("p", "free 9"), "f").Outcome);
+        Assert.Equal([7, 8, 9], Enumerable.Range(0, 10).Where(i => cache.Find(new("p", $"paid {i}"), "f").Outcome is not null));
+        Assert.True(cache.Find(new("p", "paid 9"), "other").IsConflict);
+    }
+
+    [Fact]
+    public void Caller_with_unread_large_responses_is_limited_without_blocking_other_callers()
+    {
+        var budget = new ResponseBudget(maxBytes: 5 * Large, maxBytesPerCaller: 2 * Large);
+        Assert.Null(budget.Count("a", 100));
+        var first = budget.Count("a", Large)!;
+        Assert.False(budget.IsFullFor("a"));
+        var second = budget.Count("a", Large)!;
+        Assert.True(budget.IsFullFor("a"));
+        Assert.False(budget.IsFullFor("b"));
+        using var others = budget.Count("b", 3 * Large);
+        Assert.True(budget.IsFullFor("c"));
+        first.Dispose();
+        first.Dispose();
+        Assert.False(budget.IsFullFor("a"));
+        Assert.False(budget.IsFullFor("c"));
+        second.Dispose();
+    }
+
+    private static ToolOutcome Outcome(int bytes) =>
+        new()
+        {
+            Ok = true,
+            Blocks =
+            {
+                new ContentBlock { Json = "{}", Data = ByteString.CopyFrom(new byte[bytes]) },
+            },
+        };
+}
