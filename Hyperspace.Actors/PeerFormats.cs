@@ -54,5 +54,5 @@ public static class PeerFormats
     /// <param name="dataDirectory">The directory that contains the mirror files.</param>
     /// <param name="log">Receives messages about the progress of long operations, synchronization failures, and mirror files that were moved aside.</param>
     public static StoreMirrorSet CreateStoreMirrors(string dataDirectory, Action<string> log) =>
-        new([NoteStore.Shared, ExperienceFile.Shared, MatrixStore.Shared, ShownPrices.Shared, LedgerFile.Shared], dataDirectory, log);
+        new([NoteStore.Shared, ExperienceFile.Shared, MatrixStore.Shared, PriceQuotes.Shared, LedgerFile.Shared], dataDirectory, log);
 }

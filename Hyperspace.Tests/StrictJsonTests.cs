@@ -16,7 +16,7 @@ public class StrictJsonTests
     {
         Assert.ThrowsAny<JsonException>(() => StrictJson.Parse(json));
         Assert.ThrowsAny<JsonException>(() => StrictJson.ParseNode(json));
-        Assert.Equal(ErrorCodes.InvalidParams, new SchemaCache().Check("", json)!.Code);
+        Assert.Equal(ErrorCodes.InvalidParams, new SchemaCache().Validate("", json)!.Code);
     }
 
     [Fact]

@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Tools;
 internal static class McpConnectorCommands
 {
     /// <summary>Keeps a server connected after the registry has persisted it.</summary>
-    public sealed record Keep(McpServerSpec Spec);
+    public sealed record Retain(McpServerSpec Spec);
 
     /// <summary>Reverts a server's connection to its last persisted state after the registry refused a registration.</summary>
     public sealed record Release(string Key);
@@ -30,22 +30,22 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
 {
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly ToolCatalog _catalog;
-    private readonly McpServers _servers;
+    private readonly McpServerPool _servers;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<string, Registration> _registrations = new(StringComparer.Ordinal);
 
     /// <summary>Creates the actor.</summary>
     /// <param name="catalog">The registry's persisted state.</param>
     /// <param name="servers">The pool of server connections.</param>
-    public McpConnectorActor(ToolCatalog catalog, McpServers servers)
+    public McpConnectorActor(ToolCatalog catalog, McpServerPool servers)
     {
         (_catalog, _servers) = (catalog, servers);
         Receive<ToolCommands.RegisterMcpServer>(Register);
-        Receive<Connected>(Offer);
-        Receive<McpConnectorCommands.Keep>(Keep);
-        Receive<McpConnectorCommands.Release>(release => Release(release.Key, atOnce: false));
+        Receive<Connected>(OnConnected);
+        Receive<McpConnectorCommands.Retain>(Retain);
+        Receive<McpConnectorCommands.Release>(release => Release(release.Key, immediately: false));
         Receive<McpConnectorCommands.Remove>(removed => Remove(removed.Key));
-        Receive<RemoveUnregistered>(unused => Release(unused.Key, atOnce: true));
+        Receive<RemoveUnregistered>(unused => Release(unused.Key, immediately: true));
         Receive<Akka.Done>(_ => { });
         Receive<Status.Failure>(failed => _log.Warning(failed.Cause, "An MCP server did not shut down cleanly."));
     }
@@ -61,7 +61,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         }
 
         var registry = Context.Parent;
-        _servers.Listed = (key, tools) => registry.Tell(new FollowMcpServer(key, tools), ActorRefs.NoSender);
+        _servers.OnToolsListed = (key, tools) => registry.Tell(new McpToolsListed(key, tools), ActorRefs.NoSender);
         foreach (var (key, server) in _catalog.State.Servers)
         {
             _servers.Add(server.Spec);
@@ -71,7 +71,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
 
     protected override void PostStop()
     {
-        _servers.Listed = null;
+        _servers.OnToolsListed = null;
         _stopping.Cancel();
         _stopping.Dispose();
         foreach (var registration in _registrations.Values)
@@ -88,7 +88,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
     private void Register(ToolCommands.RegisterMcpServer command)
     {
         var spec = new McpServerSpec(command.Url, command.Args, command.Env) { Headers = command.Headers };
-        if (spec.Check() is { } refusal)
+        if (spec.Validate() is { } refusal)
         {
             Sender.Tell(refusal);
             return;
@@ -105,9 +105,9 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             return;
         }
 
-        if (_registrations.Count >= ToolLimits.McpRegistrations)
+        if (_registrations.Count >= ToolLimits.MaxMcpRegistrations)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent MCP server registrations; the maximum is {ToolLimits.McpRegistrations}. Try again when one has finished."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent MCP server registrations; the maximum is {ToolLimits.MaxMcpRegistrations}. Try again when one has finished."));
             return;
         }
 
@@ -130,7 +130,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
     }
 
     /// <summary>Passes a connected server's tools to the registry. If the command selected no tools, replies with the available tool names instead.</summary>
-    private void Offer(Connected connected)
+    private void OnConnected(Connected connected)
     {
         var (replyTo, command, spec) = connected.Registration;
         var key = spec.Key;
@@ -142,7 +142,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         _registrations.Remove(key);
         if (connected.Connection is not { } connection)
         {
-            Release(key, atOnce: connected.Refusal!.Code != ErrorCodes.BridgeStarting);
+            Release(key, immediately: connected.Refusal!.Code != ErrorCodes.BridgeStarting);
             replyTo.Tell(connected.Refusal);
             return;
         }
@@ -150,19 +150,19 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         var tools = connection.Tools.Values.OrderBy(t => t.Name, StringComparer.Ordinal).ToList();
         if (command.Tools is null or [])
         {
-            Release(key, atOnce: false);
+            Release(key, immediately: false);
             replyTo.Tell(
-                new McpServerRegistered([], [.. tools.Where(t => t.Unusable is not null).Select(t => $"The bridge cannot run '{t.Name}': {t.Unusable}.")])
+                new McpServerRegistered([], [.. tools.Where(t => t.UnusableReason is not null).Select(t => $"The bridge cannot run '{t.Name}': {t.UnusableReason}.")])
                 {
-                    Available = [.. tools.Where(t => t.Unusable is null).Select(t => t.Name)],
+                    Available = [.. tools.Where(t => t.UnusableReason is null).Select(t => t.Name)],
                 }
             );
             return;
         }
 
-        var wanted = command.Tools.Contains(ToolCommands.RegisterMcpServer.AllTools) ? null : command.Tools;
+        var selectedTools = command.Tools.Contains(ToolCommands.RegisterMcpServer.AllTools) ? null : command.Tools;
         Context.Parent.Tell(
-            new AttachMcpServer(spec, connection.ServerName, tools, wanted, command.Price, command.Capabilities)
+            new AttachMcpServer(spec, connection.ServerName, tools, selectedTools, command.Price, command.Capabilities)
             {
                 IsStateless = command.IsStateless,
                 IsPriceOmitted = command.IsPriceOmitted,
@@ -171,16 +171,16 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         );
     }
 
-    private void Keep(McpConnectorCommands.Keep keep)
+    private void Retain(McpConnectorCommands.Retain retain)
     {
-        if (!_registrations.ContainsKey(keep.Spec.Key))
+        if (!_registrations.ContainsKey(retain.Spec.Key))
         {
-            _servers.Add(keep.Spec);
+            _servers.Add(retain.Spec);
         }
     }
 
     // Reverts the server to its persisted state by restoring its settings or removing it. A newer registration in progress takes precedence.
-    private void Release(string key, bool atOnce)
+    private void Release(string key, bool immediately)
     {
         if (_registrations.ContainsKey(key))
         {
@@ -191,7 +191,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         {
             _servers.Add(registered.Spec);
         }
-        else if (atOnce)
+        else if (immediately)
         {
             Remove(key);
         }

@@ -10,52 +10,52 @@ namespace Hyperspace.Actors.Tools;
 /// other peers read.
 /// </summary>
 /// <param name="catalog">The registry state exposed to other threads.</param>
-/// <param name="copy">Copies the catalog to the cluster members, or null if there is no cluster.</param>
+/// <param name="updateReadCopies">Copies the catalog to the cluster members, or null if there is no cluster.</param>
 /// <param name="feed">Feeds this peer's capabilities to the matrix.</param>
 /// <param name="publisher">The actor that publishes the capability record, or null on a light peer, which offers no tools.</param>
-internal sealed class RegistryProjections(ToolCatalog catalog, Action? copy, CapabilityFeed feed, IActorRef? publisher)
+internal sealed class RegistryProjections(ToolCatalog catalog, Action? updateReadCopies, CapabilityFeed feed, IActorRef? publisher)
 {
     /// <summary>Whether other peers can discover and call this peer's tools.</summary>
     public bool CanPublish => publisher is not null;
 
     /// <summary>Initializes the projections after the journal has been replayed.</summary>
-    public void Recovered(ToolRegistryState state)
+    public void OnRecovered(ToolRegistryState state)
     {
-        Show(state);
+        UpdateProjections(state);
         foreach (var tool in state.Tools.Values)
         {
-            Offered(tool);
+            NotifyRunner(tool);
         }
     }
 
     /// <summary>Handles one persisted event.</summary>
-    public void Apply(IToolRegistryEvent happened)
+    public void Apply(IToolRegistryEvent evt)
     {
-        if (happened is ToolAdded added)
+        if (evt is ToolAdded added)
         {
-            Offered(added.Tool);
+            NotifyRunner(added.Tool);
         }
     }
 
     /// <summary>Publishes the new state after all events of a command have been persisted.</summary>
-    public void Changed(ToolRegistryState state)
+    public void OnChanged(ToolRegistryState state)
     {
-        Show(state);
+        UpdateProjections(state);
         publisher?.Tell(new PublisherCommands.Publish());
     }
 
-    private void Offered(RegisteredTool tool)
+    private void NotifyRunner(RegisteredTool tool)
     {
         if (CanPublish)
         {
-            catalog.Runners.For(tool.Provider).Offered(tool.Provider.Configuration);
+            catalog.Runners.GetRunner(tool.Provider).OnOffered(tool.Provider.Configuration);
         }
     }
 
-    private void Show(ToolRegistryState state)
+    private void UpdateProjections(ToolRegistryState state)
     {
         catalog.State = state;
-        copy?.Invoke();
+        updateReadCopies?.Invoke();
         feed.Own(state, catalog.Local);
     }
 }

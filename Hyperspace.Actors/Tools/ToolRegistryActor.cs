@@ -20,39 +20,39 @@ namespace Hyperspace.Actors.Tools;
 /// </summary>
 internal sealed class ToolRegistryActor : JournaledActor
 {
-    private const int SnapshotEvery = 200;
+    private const int SnapshotInterval = 200;
 
     private readonly ToolCatalog _catalog;
-    private readonly McpServers _servers;
+    private readonly McpServerPool _servers;
     private readonly RegistryProjections _projections;
-    private readonly CardReader _cards;
+    private readonly AgentCardReader _cards;
     private ToolRegistryState _state = ToolRegistryState.Empty;
     private IActorRef _connector = ActorRefs.Nobody;
 
     /// <summary>Creates the registry actor.</summary>
-    public ToolRegistryActor(ToolCatalog catalog, McpServers servers, RegistryProjections projections, CardReader cards)
+    public ToolRegistryActor(ToolCatalog catalog, McpServerPool servers, RegistryProjections projections, AgentCardReader cards)
         : base("tool-registry", Journals.Default)
     {
         (_catalog, _servers, _projections, _cards) = (catalog, servers, projections, cards);
 
         Recover<SnapshotOffer>(offer => _state = (ToolRegistryState)offer.Snapshot);
-        Recover<IToolRegistryEvent>(happened => _state = _state.Apply(happened));
+        Recover<IToolRegistryEvent>(evt => _state = _state.Apply(evt));
         Recover<RecoveryCompleted>(_ => Start());
 
-        Command<ToolCommands.Register>(command => IfPublished(() => Register(command)));
-        Command<ToolCommands.Unregister>(command => PersistAndReply(_state.Decide(command with { Name = NameOf(command.Name) }), Registered));
-        Command<ToolCommands.SetPrice>(command => PersistAndReply(_state.Decide(command with { Name = NameOf(command.Name) }), Registered));
-        Command<ToolCommands.RegisterCapability>(command => IfPublished(() => PersistAndReply(_state.Decide(command), Registered)));
-        Command<ToolCommands.UnregisterCapability>(command => PersistAndReply(_state.Decide(command), Registered));
+        Command<ToolCommands.Register>(command => RequireFullProfile(() => Register(command)));
+        Command<ToolCommands.Unregister>(command => PersistAndReply(_state.Decide(command with { Name = GetToolName(command.Name) }), CreateRegisteredReply));
+        Command<ToolCommands.SetPrice>(command => PersistAndReply(_state.Decide(command with { Name = GetToolName(command.Name) }), CreateRegisteredReply));
+        Command<ToolCommands.RegisterCapability>(command => RequireFullProfile(() => PersistAndReply(_state.Decide(command), CreateRegisteredReply)));
+        Command<ToolCommands.UnregisterCapability>(command => PersistAndReply(_state.Decide(command), CreateRegisteredReply));
         Command<ToolCommands.List>(_ => Sender.Tell(List()));
         Command<ToolCommands.CheckMcpServers>(_ => CheckServersAsync(_state.Servers.Select(s => (s.Key, s.Value.Prefix)).ToList()).PipeTo(Sender));
 
-        Command<ToolCommands.RegisterMcpServer>(command => IfPublished(() => _connector.Forward(command)));
+        Command<ToolCommands.RegisterMcpServer>(command => RequireFullProfile(() => _connector.Forward(command)));
         Command<AttachMcpServer>(Attach);
-        Command<FollowMcpServer>(Follow);
+        Command<McpToolsListed>(SyncMcpTools);
 
-        Command<ToolCommands.AnnounceAgent>(command => IfPublished(() => Read(command, Sender)));
-        Command<ReadCard>(read => PersistAndReply(_state.Decide(read), names => new AgentAnnounced(IdOf(names[0]), read.NoteFor(names[0]))));
+        Command<ToolCommands.AnnounceAgent>(command => RequireFullProfile(() => ReadAgentCard(command, Sender)));
+        Command<AgentCardReadResult>(read => PersistAndReply(_state.Decide(read), names => new AgentAnnounced(GetToolId(names[0]), read.GetRegistrationNote(names[0]))));
     }
 
     /// <summary>The refusal returned when a change cannot be persisted, and while the registry restarts after that failure.</summary>
@@ -71,22 +71,22 @@ internal sealed class ToolRegistryActor : JournaledActor
             : null;
 
     /// <summary>Returns the name of a local tool, given either its id or its name.</summary>
-    private string NameOf(string tool) =>
+    private string GetToolName(string tool) =>
         tool.StartsWith($"{_catalog.Self}/", StringComparison.Ordinal) ? tool[(tool.IndexOf('/', StringComparison.Ordinal) + 1)..] : tool;
 
-    private string IdOf(string name) => ToolRules.IdOf(_catalog.Self, name).Value;
+    private string GetToolId(string name) => ToolValidation.CreateId(_catalog.Self, name).Value;
 
-    private ToolRegistered Registered(IReadOnlyList<string> names) => new(IdOf(names[0]));
+    private ToolRegistered CreateRegisteredReply(IReadOnlyList<string> names) => new(GetToolId(names[0]));
 
     private ToolList List() =>
         new([
             .. _state.Tools.Values.Select(t => new DiscoveredTool(
-                ToolRules.IdOf(_catalog.Self, t.Definition.Name),
+                ToolValidation.CreateId(_catalog.Self, t.Definition.Name),
                 t.Definition,
                 _catalog.Self.ToString(),
                 ProviderScore.Unknown,
                 1,
-                Tiers.Registry
+                DiscoveryTiers.Registry
             )),
         ]);
 
@@ -95,12 +95,12 @@ internal sealed class ToolRegistryActor : JournaledActor
 
     private void Start()
     {
-        _projections.Recovered(_state);
+        _projections.OnRecovered(_state);
         _connector = Context.ActorOf(ActorProps.Create(() => new McpConnectorActor(_catalog, _servers)), "mcp-connector");
     }
 
     // A light peer announces and serves nothing, so its tools could never be called.
-    private void IfPublished(Action then)
+    private void RequireFullProfile(Action then)
     {
         if (_projections.CanPublish)
         {
@@ -119,7 +119,7 @@ internal sealed class ToolRegistryActor : JournaledActor
             return;
         }
 
-        if (_catalog.Runners.Accept(command.Provider) is { } refusal)
+        if (_catalog.Runners.Validate(command.Provider) is { } refusal)
         {
             Sender.Tell(refusal);
             return;
@@ -128,16 +128,16 @@ internal sealed class ToolRegistryActor : JournaledActor
         var definition = string.IsNullOrWhiteSpace(command.Definition.InputSchema)
             ? command.Definition with
             {
-                InputSchema = _catalog.Runners.SchemaOf(command.Provider) ?? "",
+                InputSchema = _catalog.Runners.GetDefaultSchema(command.Provider) ?? "",
             }
             : command.Definition;
-        PersistAndReply(_state.Decide(command with { Definition = definition }), Registered);
+        PersistAndReply(_state.Decide(command with { Definition = definition }), CreateRegisteredReply);
     }
 
-    private void Read(ToolCommands.AnnounceAgent command, IActorRef replyTo) =>
+    private void ReadAgentCard(ToolCommands.AnnounceAgent command, IActorRef replyTo) =>
         _cards
             .ReadAsync(command)
-            .PipeTo(Self, replyTo, failure: e => new ReadCard(
+            .PipeTo(Self, replyTo, failure: e => new AgentCardReadResult(
                 command,
                 "",
                 null,
@@ -153,22 +153,22 @@ internal sealed class ToolRegistryActor : JournaledActor
             _connector.Tell(new McpConnectorCommands.Release(command.Spec.Key));
         }
 
-        Warn(decision.Skipped);
-        var withdrawn = decision.Events.OfType<ToolRemoved>().Select(r => IdOf(r.Name)).ToList();
-        PersistAndReply(decision, names => new McpServerRegistered([.. names.Select(IdOf)], [.. decision.Skipped.Select(s => s.Message)])
+        LogSkippedTools(decision.Skipped);
+        var withdrawn = decision.Events.OfType<ToolRemoved>().Select(r => GetToolId(r.Name)).ToList();
+        PersistAndReply(decision, names => new McpServerRegistered([.. names.Select(GetToolId)], [.. decision.Skipped.Select(s => s.Message)])
         {
             Withdrawn = withdrawn,
         });
     }
 
-    private void Follow(FollowMcpServer listed)
+    private void SyncMcpTools(McpToolsListed listed)
     {
         var decision = _state.Decide(listed);
-        Warn(decision.Skipped);
+        LogSkippedTools(decision.Skipped);
         PersistAndReply(decision, _ => Akka.Done.Instance, ActorRefs.Nobody);
     }
 
-    private void Warn(IEnumerable<Refusal> skipped)
+    private void LogSkippedTools(IEnumerable<Refusal> skipped)
     {
         foreach (var refusal in skipped)
         {
@@ -193,16 +193,16 @@ internal sealed class ToolRegistryActor : JournaledActor
 
         PersistAllFor(replyTo, decision.Events, Apply, () =>
         {
-            _projections.Changed(_state);
-            decision.Events.ToList().ForEach(Connect);
-            decision.Events.ToList().ForEach(Tell);
+            _projections.OnChanged(_state);
+            decision.Events.ToList().ForEach(NotifyConnector);
+            decision.Events.ToList().ForEach(LogEvent);
             replyTo.Tell(reply(decision.Names));
         });
     }
 
-    private void Tell(IToolRegistryEvent happened)
+    private void LogEvent(IToolRegistryEvent evt)
     {
-        switch (happened)
+        switch (evt)
         {
             case ToolAdded { Tool.Definition: var tool }:
                 Log.Info("Registered tool {0}, which costs {1}", tool.Name, tool.Price.IsZero ? "nothing" : ToolPrice.From(tool).ToString());
@@ -213,20 +213,20 @@ internal sealed class ToolRegistryActor : JournaledActor
         }
     }
 
-    private void Apply(IToolRegistryEvent happened)
+    private void Apply(IToolRegistryEvent evt)
     {
-        _state = _state.Apply(happened);
-        SaveSnapshotEvery(SnapshotEvery, () => _state);
-        _projections.Apply(happened);
+        _state = _state.Apply(evt);
+        SaveSnapshotEvery(SnapshotInterval, () => _state);
+        _projections.Apply(evt);
     }
 
-    private void Connect(IToolRegistryEvent happened)
+    private void NotifyConnector(IToolRegistryEvent evt)
     {
-        if (happened is McpServerAdded added)
+        if (evt is McpServerAdded added)
         {
-            _connector.Tell(new McpConnectorCommands.Keep(added.Spec));
+            _connector.Tell(new McpConnectorCommands.Retain(added.Spec));
         }
-        else if (happened is McpServerRemoved removed)
+        else if (evt is McpServerRemoved removed)
         {
             _connector.Tell(new McpConnectorCommands.Remove(removed.Key));
         }

@@ -14,14 +14,14 @@ namespace Hyperspace.Actors.Tools;
 /// </summary>
 internal sealed class ToolsActor : HandlerActor
 {
-    private int _calls;
+    private int _inFlightCalls;
 
     /// <summary>Creates the actor.</summary>
-    public ToolsActor(InvocationServices services, IActorRef registry, IActorRef discovery, AnnouncedCards cards)
+    public ToolsActor(InvocationServices services, IActorRef registry, IActorRef discovery, AgentCardResolver cards)
     {
-        Receive<ToolCommands.Invoke>(invoke => Call((id, _) => ToolCall.Of(services, invoke, id), invoke.Timeout));
-        Receive<ToolCommands.Stream>(stream => Call((id, replyTo) => ToolStreamCall.Of(services, stream, id, replyTo), stream.Timeout));
-        Receive<Terminated>(_ => _calls--);
+        Receive<ToolCommands.Invoke>(invoke => StartCall((id, _) => ToolCall.Create(services, invoke, id), invoke.Timeout));
+        Receive<ToolCommands.Stream>(stream => StartCall((id, replyTo) => ToolStreamCall.Create(services, stream, id, replyTo), stream.Timeout));
+        Receive<Terminated>(_ => _inFlightCalls--);
         Receive<ToolCommands.Discover>(discovery.Forward);
         Receive<ToolCommands.GetAgentCard>(get => cards.FindAsync(get.ToolId).PipeTo(Sender));
         ReceiveAny(registry.Forward);
@@ -30,16 +30,16 @@ internal sealed class ToolsActor : HandlerActor
     // Never restart a call: it may already have been paid for.
     protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.StoppingStrategy;
 
-    private void Call(Func<string, IActorRef, (ToolCall? Call, Refusal? Refusal)> make, TimeSpan timeout)
+    private void StartCall(Func<string, IActorRef, (ToolCall? Call, Refusal? Refusal)> createCall, TimeSpan timeout)
     {
-        if (_calls >= ToolLimits.Calls)
+        if (_inFlightCalls >= ToolLimits.MaxCalls)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent calls; the maximum is {ToolLimits.Calls}. Try again when a call has finished."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent calls; the maximum is {ToolLimits.MaxCalls}. Try again when a call has finished."));
             return;
         }
 
         var replyTo = Sender;
-        var (call, refusal) = make(ToolCall.NewRequestId(), replyTo);
+        var (call, refusal) = createCall(ToolCall.NewRequestId(), replyTo);
         if (call is null)
         {
             replyTo.Tell(refusal);
@@ -47,6 +47,6 @@ internal sealed class ToolsActor : HandlerActor
         }
 
         Context.Watch(Context.ActorOf(ActorProps.Create(() => new ToolInvocationActor(call, replyTo, timeout))));
-        _calls++;
+        _inFlightCalls++;
     }
 }

@@ -95,81 +95,81 @@ public static class ToolsExtensions
         }
     }
 
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> CapabilitiesAsync(
-        ToolCalls calls,
-        OwnRecord own,
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeCapabilitiesAsync(
+        InboundToolCalls calls,
+        OwnRecord localRecord,
         [EnumeratorCancellation] CancellationToken stop
     )
     {
-        await calls.StartedAsync(stop).ConfigureAwait(false);
-        yield return own.Current().Bytes;
+        await calls.WaitUntilReadyAsync(stop).ConfigureAwait(false);
+        yield return localRecord.Current().Bytes;
     }
 
     private static void Start(ActorSystem system, IActorRegistry registry, PeerServices peer, IDependencyResolver resolver)
     {
-        var pages = new FetchPage();
-        var http = new HttpRunner(new SignedRequests(peer.Identity, peer.Time));
-        var agents = new AgentHttp();
+        var pages = new FetchPageTool();
+        var http = new HttpRunner(new ToolRequestSigner(peer.Identity, peer.Time));
+        var agents = new A2aHttpClients();
 
         // Dispose only after all calls have finished.
         system.CloseAfterTermination(agents.Dispose);
         var log = Logging.GetLogger(system, typeof(ToolsActor));
-        var begin = BackgroundWork.For(system, typeof(ToolsActor), peer.Time);
-        var servers = new McpServers(peer.Time, sentence => log.Warning("{0}", sentence), begin);
+        var beginWork = BackgroundWork.For(system, typeof(ToolsActor), peer.Time);
+        var servers = new McpServerPool(peer.Time, warning => log.Warning("{0}", warning), beginWork);
         var status = peer.Options.Database?.Status ?? new ProcessStatus();
         var processes = new StandbyProcesses(status);
         var standby = Listen(system, peer, processes, status);
         var local = peer.Options.LocalTools;
         var files = new ToolFolders(local?.Folders ?? [], peer.Options.DataDirectory);
-        var folders = new DocumentFolders(files, begin);
+        var folders = new DocumentIndexCache(files, beginWork);
         var builtin = new BuiltinRunner([
-            new DocsSearch(folders),
-            new DocsRead(folders),
+            new DocsSearchTool(folders),
+            new DocsReadTool(folders),
             pages,
-            new WebResearch(pages, local?.Search),
-            new TableQuery(files),
-            new CodeReview(files, pages),
-            new MemoryStorage(registry, peer.Time),
+            new WebResearchTool(pages, local?.Search),
+            new TableQueryTool(files),
+            new CodeReviewTool(files, pages),
+            new MemoryStorageTool(registry, peer.Time),
         ]);
         var runners = new ToolRunners([builtin, http, new McpRunner(servers, processes), new A2aRunner(agents, peer.Time), new AgentRunner(registry)]);
-        var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache()) { Local = local is null ? [] : builtin.Local() };
+        var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache()) { Local = local is null ? [] : builtin.GetLocalTools() };
         PeerTelemetry.Tools.Add(system, () => catalog.State.Tools.Count);
         var matrix = registry.TryGet<ActorKeys.Matrix>(out var known) ? known : null;
         var feed = new CapabilityFeed(matrix, peer.Identity.PeerId, peer.Time);
         var store = new CapabilityStore(peer.Time, feed.Others);
         var fetcher = new CapabilityFetcher(peer, store);
-        var own = new OwnRecord(peer, catalog);
+        var localRecord = new OwnRecord(peer, catalog);
         var cluster = PeerCluster.For(system);
         var gossip = registry.Get<ActorKeys.Gossip>();
-        var pricesLog = Logging.GetLogger(system, typeof(ShownPrices));
-        var prices = ShownPrices.Open(peer.Options.DataDirectory, pricesLog, share: ShownPrices.Shared.GetWriterFactory(peer.Options, pricesLog));
+        var pricesLog = Logging.GetLogger(system, typeof(PriceQuotes));
+        var prices = PriceQuotes.Open(peer.Options.DataDirectory, pricesLog, share: PriceQuotes.Shared.GetWriterFactory(peer.Options, pricesLog));
         system.CloseAfterTermination(prices.Dispose);
-        var outcomes = new OutcomeCache(PaidOutcomes.For(system));
-        var news = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-        var services = new InvocationServices(peer, catalog, store, fetcher, prices, outcomes, news, registry, cluster);
+        var outcomes = new ToolResultCache(PaidOutcomes.For(system));
+        var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
+        var services = new InvocationServices(peer, catalog, store, fetcher, prices, outcomes, callLog, registry, cluster);
 
         var publisher =
             peer.Options.Profile != PeerProfile.Full
                 ? null
-                : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, own, gossip)), "capability-publisher");
+                : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, gossip)), "capability-publisher");
         var search = new ToolDiscovery(peer, catalog, store, fetcher, gossip, matrix);
-        var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, own, peer, store, prices, publisher, gossip)), "tool-discovery");
-        var projections = new RegistryProjections(catalog, cluster is null ? null : RegistryCopy.Writer(system, catalog), feed, publisher);
+        var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, localRecord, peer, store, prices, publisher, gossip)), "tool-discovery");
+        var projections = new RegistryProjections(catalog, cluster is null ? null : ToolRegistryReadCopy.CreateWriter(system, catalog), feed, publisher);
         var tools = Supervision.RestartAfterStop(
-            ActorProps.Create(() => new ToolRegistryActor(catalog, servers, projections, new CardReader(agents))),
+            ActorProps.Create(() => new ToolRegistryActor(catalog, servers, projections, new AgentCardReader(agents))),
             "tools",
             ToolRegistryActor.JournalFailed
         );
-        var kept = system.ActorOf(tools, "tool-registry");
-        var cards = new AnnouncedCards(peer, catalog, fetcher, store);
-        registry.Register<ActorKeys.Tools>(system.ActorOf(ActorProps.Create(() => new ToolsActor(services, kept, discovery, cards)), "tools"));
+        var toolRegistry = system.ActorOf(tools, "tool-registry");
+        var cards = new AgentCardResolver(peer, catalog, fetcher, store);
+        registry.Register<ActorKeys.Tools>(system.ActorOf(ActorProps.Create(() => new ToolsActor(services, toolRegistry, discovery, cards)), "tools"));
 
-        var underway = new ResponseBudget();
-        var calls = new ToolCalls(peer, catalog, system.Report, news);
-        var handler = ToolInvokeHandler.Of(calls, registry, outcomes, underway, peer.Time, log);
+        var responseBudget = new ResponseBudget();
+        var calls = new InboundToolCalls(peer, catalog, system.Report, callLog);
+        var handler = ToolInvokeHandler.Create(calls, registry, outcomes, responseBudget, peer.Time, log);
         if (cluster is not null)
         {
-            InvocationRouter.Serve(cluster, handler, copy: null, status, peer.Time);
+            InvocationRouter.Serve(cluster, handler, readCopy: null, status, peer.Time);
             GatewayRunner.Serve(cluster, catalog);
         }
 
@@ -177,12 +177,12 @@ public static class ToolsExtensions
         var streams = new ToolStreamHandler(calls, registry, peer.Time);
         peer.Rpc.Handle(RpcMethods.ToolStream, streams.StreamAsync);
         peer.Rpc.Handle(RpcMethods.ToolStreamPay, streams.PayAsync);
-        peer.Rpc.Handle(RpcMethods.CapabilitiesGet, (_, stop) => CapabilitiesAsync(calls, own, stop));
+        peer.Rpc.Handle(RpcMethods.CapabilitiesGet, (_, stop) => ServeCapabilitiesAsync(calls, localRecord, stop));
         peer.Rpc.Handle(RpcMethods.CapabilitiesCard, cards.ServeAsync);
         if (peer.Options.Pay is { } pay)
         {
             var key = ChallengeKey.LoadOrCreate(peer.Options.DataDirectory);
-            var desk = new ChargeVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, peer.Time, RandomNumberGenerator.GetBytes);
+            var chargeVerifier = new ChargeVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, peer.Time, RandomNumberGenerator.GetBytes);
             var sessions = new SessionSeller(
                 calls,
                 new SessionVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, RandomNumberGenerator.GetBytes),
@@ -192,7 +192,7 @@ public static class ToolsExtensions
             var funds = new PayerBalanceCache(resolver.GetService<IChains>(), peer.Time);
             resolver
                 .GetService<ToolSales>()
-                .Open(new ToolSeller(calls, catalog, desk, sessions, funds, registry, outcomes, handler.PaidRuns, underway, peer.Time));
+                .SetSeller(new ToolSeller(calls, catalog, chargeVerifier, sessions, funds, registry, outcomes, handler.PaidRuns, responseBudget, peer.Time));
         }
 
         CoordinatedShutdown

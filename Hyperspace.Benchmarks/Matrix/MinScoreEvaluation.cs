@@ -22,7 +22,7 @@ internal sealed class MinScoreEvaluation(ToolQueries data, QuerySplit split, str
             provider,
             0.5,
             0,
-            Tiers.Registry
+            DiscoveryTiers.Registry
         )),
     ];
 
@@ -55,7 +55,7 @@ internal sealed class MinScoreEvaluation(ToolQueries data, QuerySplit split, str
                     _tools.Find(t => t.Definition.Name == tool)!,
                     .. random.GetItems([.. _tools.Where(t => t.Definition.Name != tool)], SmallCatalogSize - 1).DistinctBy(t => t.Id),
                 ];
-                var found = new ToolRanking(text, []).Rank(catalog, least: minScore);
+                var found = new ToolRanking(text, []).Rank(catalog, minScore: minScore);
                 var hit = found.Any(t => t.Definition.Name == tool) ? 1 : 0;
                 (right, others) = (right + hit, others + found.Count - hit);
             }

@@ -121,7 +121,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
     public async Task<double> MeasureBareCallsAsync(int concurrency, decimal price, TimeSpan duration, CancellationToken cancellationToken)
     {
         var tool = await OfferSearchAsync(price, cancellationToken);
-        var (provider, name) = ToolRules.Parse(tool)!.Value;
+        var (provider, name) = ToolValidation.ParseId(tool)!.Value;
         var (rpc, channels) = (
             _payer.Services.GetRequiredService<IRpc>(),
             _payer.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<ActorKeys.PayerChannels>()
@@ -135,8 +135,8 @@ internal sealed class ChannelFigures : IAsyncDisposable
                 Params = $$"""{"query":"answer {{Interlocked.Increment(ref calls)}}"}""",
                 Voucher = voucher,
             };
-        Task<RemoteAttempt> AttemptAsync(ToolInvocation request, Action accepted) =>
-            RemoteAttempt.MakeAsync(rpc, provider, request, Currency.Usdc, AskTimeout, accepted, cancellationToken);
+        Task<RemoteCallAttempt> AttemptAsync(ToolInvocation request, Action accepted) =>
+            RemoteCallAttempt.SendAsync(rpc, provider, request, Currency.Usdc, AskTimeout, accepted, cancellationToken);
         var challenge = (await AttemptAsync(Request("challenge", null), () => { })).Challenge
             ?? throw new InvalidOperationException("The benchmark's payee did not return a payment challenge.");
         var (amount, key) = (new Amount(challenge.PriceMicro, Currency.Usdc), new ChannelKey(provider.ToString(), Currency.Usdc));
@@ -165,7 +165,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
                 );
                 if (attempt.Outcome is not { Ok: true } || reported is null || (await reported).Outcome != PaymentOutcome.Accepted)
                 {
-                    throw new InvalidOperationException($"A benchmark call failed: {attempt.WhyNot("no outcome").Message}");
+                    throw new InvalidOperationException($"A benchmark call failed: {attempt.ToRefusal("no outcome").Message}");
                 }
             }
         }

@@ -33,7 +33,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     [Fact]
     public void All_store_tables_except_the_full_text_index_are_shared()
     {
-        foreach (var store in new[] { NoteStore.Shared, ExperienceFile.Shared, MatrixStore.Shared, ShownPrices.Shared })
+        foreach (var store in new[] { NoteStore.Shared, ExperienceFile.Shared, MatrixStore.Shared, PriceQuotes.Shared })
         {
             using var file = store.Open(Path.Combine(_directories.Next(), store.FileName));
             using var tables = file.Command(
@@ -199,7 +199,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     {
         var options = await OptionsAsync();
         var run = await RunAsync(options, RecordAsync);
-        foreach (var name in (string[])[NoteStore.FileName, ExperienceFile.FileName, MatrixStore.FileName, ShownPrices.FileName])
+        foreach (var name in (string[])[NoteStore.FileName, ExperienceFile.FileName, MatrixStore.FileName, PriceQuotes.FileName])
         {
             // The first page is the file header. The second page belongs to a table and is not read when the file is opened.
             var path = Path.Combine(options.DataDirectory, name);

@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Doctor;
 /// <summary>Tests how <c>hyperspace doctor</c> reports unusable MCP servers.</summary>
 public sealed class McpDiagnosisTests : IAsyncDisposable
 {
-    private readonly McpServers _servers = new(TimeProvider.System);
+    private readonly McpServerPool _servers = new(TimeProvider.System);
     private string _token = "Bearer good-token";
 
     public ValueTask DisposeAsync() => _servers.DisposeAsync();

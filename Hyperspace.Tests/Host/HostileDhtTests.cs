@@ -25,7 +25,7 @@ public class HostileDhtTests(TargetPeer target)
     {
         await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         var record = Record(neighbour.Keys);
-        var reply = await AskAsync(neighbour, KademliaMessages.PutValue(CapabilityRecords.KeyOf(neighbour.Keys.PeerId), record, DateTimeOffset.UtcNow));
+        var reply = await AskAsync(neighbour, KademliaMessages.PutValue(CapabilityRecords.GetDhtKey(neighbour.Keys.PeerId), record, DateTimeOffset.UtcNow));
         Assert.Equal(record, reply!.Record.Value.ToByteArray());
     }
 
@@ -42,13 +42,13 @@ public class HostileDhtTests(TargetPeer target)
     public async Task Invalid_record_resets_the_stream_and_is_not_stored(string what)
     {
         await using var neighbour = await HostileNeighbor.ConnectAsync(target);
-        var own = CapabilityRecords.KeyOf(neighbour.Keys.PeerId);
+        var own = CapabilityRecords.GetDhtKey(neighbour.Keys.PeerId);
         var record = Record(neighbour.Keys);
         var put = what switch
         {
             "mis-signed" => Put(own, [.. record.AsSpan(0, record.Length - 1), (byte)(record[^1] ^ 1)]),
             "empty" => Put(own, []),
-            "another peer's key" => Put(CapabilityRecords.KeyOf(target.PeerId), record),
+            "another peer's key" => Put(CapabilityRecords.GetDhtKey(target.PeerId), record),
             "a run under the key" => Put(
                 own,
                 SignedEnvelope.Seal(neighbour.Keys, EnvelopeTypes.Trajectory, new Trajectory().ToByteArray(), Now).Bytes.ToArray()
@@ -61,11 +61,11 @@ public class HostileDhtTests(TargetPeer target)
             {
                 Type = MessageType.PutValue,
                 Key = ByteString.CopyFrom(own),
-                Record = KademliaMessages.CreateRecord(CapabilityRecords.KeyOf(target.PeerId), record, DateTimeOffset.UtcNow),
+                Record = KademliaMessages.CreateRecord(CapabilityRecords.GetDhtKey(target.PeerId), record, DateTimeOffset.UtcNow),
             },
         };
         Assert.Null(await AskAsync(neighbour, put));
-        foreach (var key in new[] { own, CapabilityRecords.KeyOf(target.PeerId) })
+        foreach (var key in new[] { own, CapabilityRecords.GetDhtKey(target.PeerId) })
         {
             var held = await AskAsync(neighbour, KademliaMessages.GetValue(key));
             Assert.False(held!.Record is { } found && found.Value == put.Record?.Value);

@@ -86,8 +86,8 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         }
 
         var sum = bridge.State.Tools[names.Single(n => n.EndsWith(".get-sum", StringComparison.Ordinal))].Definition.InputSchema;
-        Assert.Null(schemas.Check(sum, """{"a":1,"b":2.5}"""));
-        var refusal = schemas.Check(sum, """{"a":"one"}""");
+        Assert.Null(schemas.Validate(sum, """{"a":1,"b":2.5}"""));
+        var refusal = schemas.Validate(sum, """{"a":"one"}""");
         Assert.Equal(ErrorCodes.InvalidParams, refusal!.Code);
         Assert.Contains("/a must be number, not string", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("/b is missing", refusal.Message, StringComparison.Ordinal);
@@ -237,7 +237,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         var spec = partner.Node("odd-server.mjs");
         await bridge.RegisterAsync(spec);
         await bridge.CallAsync("odd.change");
-        ToolRun blocked;
+        ToolRunResult blocked;
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(10));
         do
         {

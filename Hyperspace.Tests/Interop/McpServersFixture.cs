@@ -119,11 +119,11 @@ internal sealed class McpBridge : IAsyncDisposable
 
     public McpBridge(TimeProvider? time = null, StandbyProcesses? processes = null)
     {
-        Servers = new McpServers(time ?? TimeProvider.System);
+        Servers = new McpServerPool(time ?? TimeProvider.System);
         _runner = new McpRunner(Servers, processes ?? new StandbyProcesses(new ProcessStatus()));
     }
 
-    public McpServers Servers { get; }
+    public McpServerPool Servers { get; }
 
     public ToolRegistryState State { get; private set; } = ToolRegistryState.Empty;
 
@@ -147,13 +147,13 @@ internal sealed class McpBridge : IAsyncDisposable
         return decision.Names;
     }
 
-    public async Task<ToolRun> CallAsync(string name, object? parameters = null, TimeSpan? timeout = null)
+    public async Task<ToolRunResult> CallAsync(string name, object? parameters = null, TimeSpan? timeout = null)
     {
         using var deadline = new CancellationTokenSource(timeout ?? TimeSpan.FromSeconds(20));
         return await CallAsync(name, parameters, deadline.Token);
     }
 
-    public Task<ToolRun> CallAsync(string name, object? parameters, CancellationToken cancellationToken)
+    public Task<ToolRunResult> CallAsync(string name, object? parameters, CancellationToken cancellationToken)
     {
         var tool = State.Tools[name];
         return _runner.RunAsync(tool.Definition, tool.Provider.Configuration, JsonSerializer.Serialize(parameters ?? new { }), cancellationToken);

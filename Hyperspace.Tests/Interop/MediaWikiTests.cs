@@ -35,8 +35,8 @@ public sealed class MediaWikiTests : IDisposable
         using var server = Start(["-S", url["http://".Length..], "-t", Program]);
         try
         {
-            using var pages = new FetchPage();
-            var tool = new WebResearch(pages, new Uri($"{url}/api.php"));
+            using var pages = new FetchPageTool();
+            var tool = new WebResearchTool(pages, new Uri($"{url}/api.php"));
             var run = await Eventually.PollAsync(() => ResearchAsync(tool, "highest voucher"), run => run.Ok);
             Assert.Contains("the payee settles with the highest one that it holds. [1]", run.Content, StringComparison.Ordinal);
             Assert.EndsWith($"Sources:\n[1] Voucher: {url}/index.php/Voucher", run.Content, StringComparison.Ordinal);
@@ -48,7 +48,7 @@ public sealed class MediaWikiTests : IDisposable
         }
     }
 
-    private static Task<ToolRun> ResearchAsync(WebResearch tool, string query) =>
+    private static Task<ToolRunResult> ResearchAsync(WebResearchTool tool, string query) =>
         tool.RunAsync(JsonSerializer.SerializeToElement(new { }), JsonSerializer.SerializeToElement(new { query }), CancellationToken.None);
 
     private async Task RunAsync(string input, string script, params string[] arguments)

@@ -25,7 +25,7 @@ public class StorageQuotaTests
         await Eventually.TrueAsync(async () => await HeldAsync(replica) == 1, 30, "the replica has the first note");
         Assert.Contains("first " + text, await replica.RecallAsync("first"));
 
-        var tool = new MemoryStorage(replica.Engine.Services.GetRequiredService<Akka.Hosting.ActorRegistry>(), TimeProvider.System);
+        var tool = new MemoryStorageTool(replica.Engine.Services.GetRequiredService<Akka.Hosting.ActorRegistry>(), TimeProvider.System);
         var bought = await tool.RunAsync(
             JsonSerializer.SerializeToElement(new { megabytes = 1 }),
             JsonSerializer.SerializeToElement(new { peerId = author.Node.LocalPeer.ToString() }),

@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.Tools;
 /// <summary>Tests calls to A2A agents that respond differently from the official SDKs. The interop tests cover the SDKs.</summary>
 public sealed class A2aRunnerTests : IDisposable
 {
-    private readonly AgentHttp _http = new();
+    private readonly A2aHttpClients _http = new();
 
     public void Dispose() => _http.Dispose();
 
@@ -78,7 +78,7 @@ public sealed class A2aRunnerTests : IDisposable
         List<string> calls = [];
         await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", (JsonElement call) =>
             {
-                calls.Add($"{call.GetProperty("method")} {call.GetProperty("params").TextOf("id")}");
+                calls.Add($"{call.GetProperty("method")} {call.GetProperty("params").GetStringOrNull("id")}");
                 if (calls.Count == 3)
                 {
                     caller.Cancel();
@@ -133,13 +133,13 @@ public sealed class A2aRunnerTests : IDisposable
             return Results.Text($$"""{"name":"{{name}}","url":"http://127.0.0.1:1/"}""");
         }
 
-        Task<ReadCard> ReadAsync(string url) =>
-            new CardReader(_http).ReadAsync(
+        Task<AgentCardReadResult> ReadAsync(string url) =>
+            new AgentCardReader(_http).ReadAsync(
                 new ToolCommands.AnnounceAgent(url, Amount.MicroUsdc(0), [], new Dictionary<string, string> { ["Authorization"] = "Bearer token" })
             );
     }
 
-    private async Task<ToolRun> CallAsync(WebApplication agent, string parameters, string? authorization = null, CancellationToken cancellationToken = default)
+    private async Task<ToolRunResult> CallAsync(WebApplication agent, string parameters, string? authorization = null, CancellationToken cancellationToken = default)
     {
         var headers = authorization is null ? [] : new Dictionary<string, string> { ["Authorization"] = authorization };
         var where = new AgentInterface(agent.Urls.Single(), IsRest: false, IsLegacy: false, "", Streams: true);

@@ -39,9 +39,9 @@ public class AnnouncedAgentTests
     [InlineData("""{"name":"a","skills":["one",2,{"id":"three"}],"supportedInterfaces":{}}""", null)]
     public void First_supported_interface_is_selected_from_cards_of_both_versions(string card, string? expected)
     {
-        var (profile, refusal) = AgentProfile.Read(card);
+        var (profile, refusal) = AgentProfile.Parse(card);
         Assert.Null(refusal);
-        Assert.Equal(expected is null, profile!.Unusable is not null);
+        Assert.Equal(expected is null, profile!.UnusableReason is not null);
         Assert.Equal(expected, profile.Interface is { } i ? $"{i.Url} {i.IsRest} {i.IsLegacy} {i.Tenant}" : null);
     }
 
@@ -84,7 +84,7 @@ public class AnnouncedAgentTests
         Assert.Equal("new", Assert.Single(state.Tools).Value.Definition.Description);
         state = Announce(state, """{"name":"researcher","url":"http://a/2"}""");
         Assert.Equal(["researcher", "researcher-2"], state.Tools.Keys);
-        Assert.Contains("registered as 'researcher-2'", Read("""{"name":"researcher","url":"http://a/2"}""").NoteFor("researcher-2"), StringComparison.Ordinal);
+        Assert.Contains("registered as 'researcher-2'", Read("""{"name":"researcher","url":"http://a/2"}""").GetRegistrationNote("researcher-2"), StringComparison.Ordinal);
         Assert.Equal("researcher-2", Assert.Single(state.Decide(new ToolCommands.UnregisterCapability("agent", "researcher-2")).Names));
 
         state = state.Apply(new ToolAdded(new RegisteredTool(ToolRegistryStateTests.Tool("other", ""), new ToolProvider("http", """{"url":"http://a/1"}"""))));
@@ -141,7 +141,7 @@ public class AnnouncedAgentTests
         var copied = Open(thief, [definition]);
         Assert.Equal(Open(owner, [definition]).Tools[0].Card, copied.Tools[0].Card);
         Assert.Equal(thief.PeerId, copied.Peer);
-        Assert.Equal($"{thief.PeerId}/bank", ToolRules.IdOf(copied.Peer, copied.Tools[0].Name).Value);
+        Assert.Equal($"{thief.PeerId}/bank", ToolValidation.CreateId(copied.Peer, copied.Tools[0].Name).Value);
     }
 
     private static PeerCapabilities Open(KeyPair keys, IEnumerable<ToolDefinition> tools)
@@ -177,10 +177,10 @@ public class AnnouncedAgentTests
         Assert.Single(state.Decide(read).Events);
     }
 
-    private static ReadCard Read(string card, Dictionary<string, string>? headers = null)
+    private static AgentCardReadResult Read(string card, Dictionary<string, string>? headers = null)
     {
-        var (profile, refusal) = AgentProfile.Read(card);
-        return new ReadCard(new ToolCommands.AnnounceAgent(card, Amount.MicroUsdc(0), [], headers ?? []), card, profile, false, refusal);
+        var (profile, refusal) = AgentProfile.Parse(card);
+        return new AgentCardReadResult(new ToolCommands.AnnounceAgent(card, Amount.MicroUsdc(0), [], headers ?? []), card, profile, false, refusal);
     }
 
     private static ToolRegistryState Announce(ToolRegistryState state, string card) =>

@@ -29,7 +29,7 @@ public sealed class CodeReviewToolTests : IDisposable
         """;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("hyperspace-code-").FullName;
-    private readonly FetchPage _pages = new();
+    private readonly FetchPageTool _pages = new();
 
     public CodeReviewToolTests()
     {
@@ -46,13 +46,13 @@ public sealed class CodeReviewToolTests : IDisposable
     [Fact]
     public void Diff_is_parsed_with_its_new_line_numbers()
     {
-        var files = UnifiedDiff.Read(Diff + "\n--- /dev/null\n+++ b/new file.py\t2026-01-01\n@@ -0,0 +1 @@\n+x = 1\n");
+        var files = UnifiedDiff.Parse(Diff + "\n--- /dev/null\n+++ b/new file.py\t2026-01-01\n@@ -0,0 +1 @@\n+x = 1\n");
         Assert.Equal(["tools/run.sh", "notes.txt", "new file.py"], files.Select(f => f.Path));
         Assert.Equal([(4, "new=$2"), (5, "echo $new")], files[0].Added.Select(l => (l.Key, l.Value)));
         Assert.Equal([(1, "++ new")], files[1].Added.Select(l => (l.Key, l.Value)));
         Assert.Equal([false, false, true], files.Select(f => f.IsNew));
-        Assert.True(files[0].IsIn(Script));
-        Assert.False(files[0].IsIn("#!/bin/sh\n"));
+        Assert.True(files[0].IsAppliedTo(Script));
+        Assert.False(files[0].IsAppliedTo("#!/bin/sh\n"));
     }
 
     [Property]
@@ -73,10 +73,10 @@ public sealed class CodeReviewToolTests : IDisposable
             "",
             "\\ No newline",
         ];
-        foreach (var file in UnifiedDiff.Read(string.Join('\n', parts.Select(part => lines[part % lines.Length]))))
+        foreach (var file in UnifiedDiff.Parse(string.Join('\n', parts.Select(part => lines[part % lines.Length]))))
         {
             Assert.NotEmpty(file.Added);
-            Assert.False(file.IsIn(""));
+            Assert.False(file.IsAppliedTo(""));
         }
     }
 
@@ -86,8 +86,8 @@ public sealed class CodeReviewToolTests : IDisposable
         var folders = new ToolFolders([_folder], "/nowhere");
         Assert.True(folders.Contains(Path.Combine(_folder, ".venv", "bin")));
         Assert.False(folders.Contains(Path.GetTempPath()));
-        Assert.NotNull(LinterRun.Find("dotnet", folders.Contains));
-        Assert.Null(LinterRun.Find("dotnet", _ => true));
+        Assert.NotNull(LinterRunner.FindExecutable("dotnet", folders.Contains));
+        Assert.Null(LinterRunner.FindExecutable("dotnet", _ => true));
     }
 
     [Theory]
@@ -96,7 +96,7 @@ public sealed class CodeReviewToolTests : IDisposable
     [InlineData("0/file.sh:1:7: note: Double quote. [SC2086]", "note", "Double quote. [SC2086]")]
     [InlineData("0/file.yml:1:7: [error] duplication of key (key-duplicates)", "error", "duplication of key (key-duplicates)")]
     public void Linter_output_lines_are_parsed_into_findings(string line, string severity, string message) =>
-        Assert.Equal([new LintFinding(0, 1, severity, message)], Linter.ReadLines($"{line}\nFound 1 error.\n"));
+        Assert.Equal([new LintFinding(0, 1, severity, message)], Linter.ParseLines($"{line}\nFound 1 error.\n"));
 
     [Theory]
     [InlineData("github.com/my/repo", "https://github.com/my/repo/pull/42.diff")]
@@ -105,7 +105,7 @@ public sealed class CodeReviewToolTests : IDisposable
     [InlineData("codeberg.org/my/repo", "https://codeberg.org/my/repo/pulls/42.diff")]
     [InlineData("repo", null)]
     public void Pull_request_diff_url_depends_on_the_host(string repository, string? diff) =>
-        Assert.Equal(diff, PullRequest.Of(repository, 42)?.Diff.ToString());
+        Assert.Equal(diff, PullRequest.Create(repository, 42)?.DiffUrl.ToString());
 
     [SkippableFact]
     public async Task Folder_review_returns_files_lines_and_a_score()
@@ -153,14 +153,14 @@ public sealed class CodeReviewToolTests : IDisposable
 
     private async Task<JsonElement> ReviewAsync(object parameters, bool local = true)
     {
-        Skip.If(LinterRun.Find("shellcheck", _ => false) is null, "ShellCheck is not installed.");
+        Skip.If(LinterRunner.FindExecutable("shellcheck", _ => false) is null, "ShellCheck is not installed.");
         var run = await RunAsync(parameters, local);
         Assert.True(run.Ok, run.Error);
         return JsonDocument.Parse(run.Structured!).RootElement;
     }
 
-    private Task<ToolRun> RunAsync(object parameters, bool local = true) =>
-        new CodeReview(new ToolFolders([_folder], "/nowhere"), _pages).RunAsync(
+    private Task<ToolRunResult> RunAsync(object parameters, bool local = true) =>
+        new CodeReviewTool(new ToolFolders([_folder], "/nowhere"), _pages).RunAsync(
             JsonSerializer.SerializeToElement(new { local, allowPrivate = true }),
             JsonSerializer.SerializeToElement(parameters),
             CancellationToken.None

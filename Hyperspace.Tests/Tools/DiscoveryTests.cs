@@ -58,7 +58,7 @@ public class DiscoveryTests
     public void Tool_unrelated_to_the_query_is_not_returned(string query, string? found)
     {
         var tools = FileTools.Select(t => Found(t.Name == "write_file" ? t with { Capabilities = ["filesystem"] } : t)).ToList();
-        var ranked = new ToolRanking(query, []).Rank(tools, least: ToolCommands.Discover.DefaultMinScore);
+        var ranked = new ToolRanking(query, []).Rank(tools, minScore: ToolCommands.Discover.DefaultMinScore);
         Assert.Equal(found, ranked.FirstOrDefault()?.Definition.Name);
     }
 
@@ -103,12 +103,12 @@ public class DiscoveryTests
             : Amount.TryParse(maxPrice, Currency.Usdc, out var amount, out _) ? amount
             : throw new ArgumentException(maxPrice);
         var command = new ToolCommands.Discover(query, [], minReputation, most, 10, TimeSpan.FromSeconds(1));
-        var (plan, _) = DiscoveryPlan.Of(command, peer => peer == poor.PeerId.ToString() ? 0.2 : 0.4);
-        Assert.Equal("No tools were found.", plan!.WhyEmpty(null, isAlone: false));
-        plan.Add(Tiers.Dht, poor.PeerId, [FileTools[0] with { Price = Amount.MicroUsdc(2000) }]);
-        plan.Add(Tiers.Dht, good.PeerId, FileTools[1..].Select(t => t with { Price = Amount.MicroUsdc(2000) }));
-        Assert.Empty(plan.Best());
-        Assert.Equal(why, plan.WhyEmpty(null, isAlone));
+        var (plan, _) = DiscoveryPlan.Create(command, peer => peer == poor.PeerId.ToString() ? 0.2 : 0.4);
+        Assert.Equal("No tools were found.", plan!.ExplainEmptyResult(null, hasNoPeers: false));
+        plan.Add(DiscoveryTiers.Dht, poor.PeerId, [FileTools[0] with { Price = Amount.MicroUsdc(2000) }]);
+        plan.Add(DiscoveryTiers.Dht, good.PeerId, FileTools[1..].Select(t => t with { Price = Amount.MicroUsdc(2000) }));
+        Assert.Empty(plan.GetBestMatches());
+        Assert.Equal(why, plan.ExplainEmptyResult(null, isAlone));
     }
 
     [Fact]
@@ -117,15 +117,15 @@ public class DiscoveryTests
         using KeyPair self = KeyPair.Generate(),
             other = KeyPair.Generate();
         var command = new ToolCommands.Discover("search", [], 0.8, null, 10, TimeSpan.FromSeconds(1));
-        var (plan, _) = DiscoveryPlan.Of(command, _ => 0.4);
-        plan!.Add(Tiers.Dht, other.PeerId, [Tool("search")]);
-        Assert.Empty(plan.Best());
-        plan.Add(Tiers.Registry, self.PeerId, [Tool("search")]);
-        Assert.Equal([self.PeerId.ToString()], plan.Best().Select(t => t.PeerId));
-        var (all, _) = DiscoveryPlan.Of(command with { MinReputation = null }, _ => 0.4);
-        all!.Add(Tiers.Dht, other.PeerId, [Tool("search")]);
-        all.Add(Tiers.Registry, self.PeerId, [Tool("search")]);
-        Assert.Equal([self.PeerId.ToString(), other.PeerId.ToString()], all.Best().Select(t => t.PeerId));
+        var (plan, _) = DiscoveryPlan.Create(command, _ => 0.4);
+        plan!.Add(DiscoveryTiers.Dht, other.PeerId, [Tool("search")]);
+        Assert.Empty(plan.GetBestMatches());
+        plan.Add(DiscoveryTiers.Registry, self.PeerId, [Tool("search")]);
+        Assert.Equal([self.PeerId.ToString()], plan.GetBestMatches().Select(t => t.PeerId));
+        var (all, _) = DiscoveryPlan.Create(command with { MinReputation = null }, _ => 0.4);
+        all!.Add(DiscoveryTiers.Dht, other.PeerId, [Tool("search")]);
+        all.Add(DiscoveryTiers.Registry, self.PeerId, [Tool("search")]);
+        Assert.Equal([self.PeerId.ToString(), other.PeerId.ToString()], all.GetBestMatches().Select(t => t.PeerId));
     }
 
     [Fact]
@@ -133,32 +133,32 @@ public class DiscoveryTests
     {
         using var keys = KeyPair.Generate();
         var command = new ToolCommands.Discover("compare two text files", [], null, null, 10, TimeSpan.FromSeconds(1)) { MinScore = 0.9 };
-        var (plan, _) = DiscoveryPlan.Of(command, _ => ProviderScore.Unknown);
-        plan!.Add(Tiers.Dht, keys.PeerId, FileTools);
+        var (plan, _) = DiscoveryPlan.Create(command, _ => ProviderScore.Unknown);
+        plan!.Add(DiscoveryTiers.Dht, keys.PeerId, FileTools);
         Assert.Matches(
             "^4 tools are known, but none matches well enough\\. The closest, (read_text|write)_file, has a score of 0\\.[0-9]+, below minScore 0\\.9\\.$",
-            plan.WhyEmpty(null, isAlone: false)
+            plan.ExplainEmptyResult(null, hasNoPeers: false)
         );
     }
 
     [Fact]
     public void Tool_keeps_the_tier_that_found_it_first_and_filters_apply()
     {
-        var (plan, _) = DiscoveryPlan.Of(new ToolCommands.Discover("x", [], null, Amount.MicroUsdc(5), 2, TimeSpan.FromSeconds(1)), _ => ProviderScore.Unknown);
+        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], null, Amount.MicroUsdc(5), 2, TimeSpan.FromSeconds(1)), _ => ProviderScore.Unknown);
         using var keys = KeyPair.Generate();
-        plan!.Add(Tiers.Dht, keys.PeerId, [Tool("x") with { Price = Amount.MicroUsdc(6) }, Tool("x-1")]);
-        plan.Add(Tiers.Gossip, keys.PeerId, [Tool("x-1"), Tool("x-2")]);
+        plan!.Add(DiscoveryTiers.Dht, keys.PeerId, [Tool("x") with { Price = Amount.MicroUsdc(6) }, Tool("x-1")]);
+        plan.Add(DiscoveryTiers.Gossip, keys.PeerId, [Tool("x-1"), Tool("x-2")]);
         Assert.True(plan.IsSatisfied);
-        Assert.Equal([("x-1", Tiers.Dht), ("x-2", Tiers.Gossip)], plan.Best().Select(t => (t.Definition.Name, t.Tier)));
+        Assert.Equal([("x-1", DiscoveryTiers.Dht), ("x-2", DiscoveryTiers.Gossip)], plan.GetBestMatches().Select(t => (t.Definition.Name, t.Tier)));
     }
 
     [Fact]
     public void Unrated_peer_passes_any_reputation_filter_and_is_marked_unknown()
     {
-        var (plan, _) = DiscoveryPlan.Of(new ToolCommands.Discover("x", [], 0.8, null, 2, TimeSpan.FromSeconds(1)), _ => ProviderScore.Unknown);
+        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], 0.8, null, 2, TimeSpan.FromSeconds(1)), _ => ProviderScore.Unknown);
         using var keys = KeyPair.Generate();
-        plan!.Add(Tiers.Dht, keys.PeerId, [Tool("x")]);
-        Assert.Equal(ProviderScore.Unknown, Assert.Single(plan.Best()).Reputation);
+        plan!.Add(DiscoveryTiers.Dht, keys.PeerId, [Tool("x")]);
+        Assert.Equal(ProviderScore.Unknown, Assert.Single(plan.GetBestMatches()).Reputation);
         Assert.True(ProviderScore.MeetsMinimum(0.8, 0.8));
         Assert.True(ProviderScore.MeetsMinimum(0.1, null));
         Assert.False(ProviderScore.MeetsMinimum(0.79, 0.8));
@@ -171,12 +171,12 @@ public class DiscoveryTests
         using var bad = KeyPair.Generate();
         foreach (var least in new double?[] { null, 0.5 })
         {
-            var (plan, _) = DiscoveryPlan.Of(new ToolCommands.Discover("x", [], least, null, 2, TimeSpan.FromSeconds(1)), peer =>
+            var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], least, null, 2, TimeSpan.FromSeconds(1)), peer =>
                 peer == good.PeerId.ToString() ? 0.9 : 0.2
             );
-            plan!.Add(Tiers.Dht, bad.PeerId, [Tool("x")]);
-            plan.Add(Tiers.Dht, good.PeerId, [Tool("x")]);
-            Assert.Equal(least is null ? [0.9, 0.2] : [0.9], plan.Best().Select(t => t.Reputation));
+            plan!.Add(DiscoveryTiers.Dht, bad.PeerId, [Tool("x")]);
+            plan.Add(DiscoveryTiers.Dht, good.PeerId, [Tool("x")]);
+            Assert.Equal(least is null ? [0.9, 0.2] : [0.9], plan.GetBestMatches().Select(t => t.Reputation));
         }
     }
 
@@ -189,17 +189,17 @@ public class DiscoveryTests
         Assert.Equal(
             ErrorCodes.InvalidParams,
             DiscoveryPlan
-                .Of(new ToolCommands.Discover(null, [], null, null, limit, TimeSpan.FromMilliseconds(timeoutMs)), _ => ProviderScore.Unknown)
+                .Create(new ToolCommands.Discover(null, [], null, null, limit, TimeSpan.FromMilliseconds(timeoutMs)), _ => ProviderScore.Unknown)
                 .Refusal?.Code
         );
 
     [Fact]
     public void Dht_is_queried_for_tags_names_and_words()
     {
-        var (plan, _) = DiscoveryPlan.Of(new ToolCommands.Discover("Web-Research tool", ["Search"], null, null, 1, TimeSpan.FromSeconds(1)), _ =>
+        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("Web-Research tool", ["Search"], null, null, 1, TimeSpan.FromSeconds(1)), _ =>
             ProviderScore.Unknown
         );
-        Assert.Equal(["search", "web-research", "tool", "web", "research"], plan!.RoutingTags());
+        Assert.Equal(["search", "web-research", "tool", "web", "research"], plan!.GetRoutingTags());
     }
 
     [Fact]
@@ -208,16 +208,16 @@ public class DiscoveryTests
         using KeyPair a = KeyPair.Generate(),
             b = KeyPair.Generate(),
             c = KeyPair.Generate();
-        var cache = new CapabilityCache(2).Offer(Of(a, 2), Tiers.Dht, Now).Offer(Of(b, 1), Tiers.Gossip, Now);
-        Assert.Equal(2UL, cache.Offer(Of(a, 1), Tiers.Gossip, Now).Find(a.PeerId)!.Record.Sequence);
-        Assert.Equal((3UL, Tiers.Dht), cache.Offer(Of(a, 3), Tiers.Gossip, Now).Find(a.PeerId) is { } known ? (known.Record.Sequence, known.Tier) : default);
-        cache = cache.Touch(a.PeerId).Offer(Of(c, 1), Tiers.Gossip, Now);
+        var cache = new CapabilityCache(2).AddOrUpdate(Of(a, 2), DiscoveryTiers.Dht, Now).AddOrUpdate(Of(b, 1), DiscoveryTiers.Gossip, Now);
+        Assert.Equal(2UL, cache.AddOrUpdate(Of(a, 1), DiscoveryTiers.Gossip, Now).Find(a.PeerId)!.Record.Sequence);
+        Assert.Equal((3UL, DiscoveryTiers.Dht), cache.AddOrUpdate(Of(a, 3), DiscoveryTiers.Gossip, Now).Find(a.PeerId) is { } known ? (known.Record.Sequence, known.Tier) : default);
+        cache = cache.Touch(a.PeerId).AddOrUpdate(Of(c, 1), DiscoveryTiers.Gossip, Now);
         Assert.Equal(2, cache.Count);
         Assert.Null(cache.Find(b.PeerId));
-        var renewed = cache.Offer(Of(a, 4), Tiers.Gossip, Now).Offer(Of(b, 2), Tiers.Gossip, Now);
+        var renewed = cache.AddOrUpdate(Of(a, 4), DiscoveryTiers.Gossip, Now).AddOrUpdate(Of(b, 2), DiscoveryTiers.Gossip, Now);
         Assert.Null(renewed.Find(c.PeerId));
         Assert.NotNull(renewed.Find(a.PeerId));
-        var refilled = renewed.Forget(a.PeerId).Offer(Of(c, 2), Tiers.Gossip, Now).Offer(Of(a, 5), Tiers.Gossip, Now);
+        var refilled = renewed.Remove(a.PeerId).AddOrUpdate(Of(c, 2), DiscoveryTiers.Gossip, Now).AddOrUpdate(Of(a, 5), DiscoveryTiers.Gossip, Now);
         Assert.Null(refilled.Find(b.PeerId));
         Assert.Equal(0, cache.Expire(Now + TimeSpan.FromSeconds(1)).Count);
     }
@@ -230,15 +230,15 @@ public class DiscoveryTests
         var validator = new CapabilityRecordValidator(Time);
         byte[] older = Sealed(a, 1),
             newer = Sealed(a, 2);
-        Assert.True(validator.IsValid(CapabilityRecords.KeyOf(a.PeerId), older));
-        Assert.False(validator.IsValid(CapabilityRecords.KeyOf(b.PeerId), older));
+        Assert.True(validator.IsValid(CapabilityRecords.GetDhtKey(a.PeerId), older));
+        Assert.False(validator.IsValid(CapabilityRecords.GetDhtKey(b.PeerId), older));
         Assert.False(validator.IsValid("/hyperspace/other"u8, older));
-        Assert.Equal(1, validator.Select(CapabilityRecords.KeyOf(a.PeerId), [older, newer, older]));
+        Assert.Equal(1, validator.Select(CapabilityRecords.GetDhtKey(a.PeerId), [older, newer, older]));
         for (var i = 0; i < older.Length; i += 7)
         {
             var damaged = older.ToArray();
             damaged[i] ^= 0x55;
-            Assert.False(validator.IsValid(CapabilityRecords.KeyOf(a.PeerId), damaged));
+            Assert.False(validator.IsValid(CapabilityRecords.GetDhtKey(a.PeerId), damaged));
         }
     }
 
@@ -283,7 +283,7 @@ public class DiscoveryTests
         Tool("list", "列出目录中的文件"),
     ];
 
-    private static DiscoveredTool Found(ToolDefinition tool) => new(new(tool.Name), tool, "p", ProviderScore.Unknown, 0, Tiers.Registry);
+    private static DiscoveredTool Found(ToolDefinition tool) => new(new(tool.Name), tool, "p", ProviderScore.Unknown, 0, DiscoveryTiers.Registry);
 
     private static HybridTime Stamp => new((ulong)Now.ToUnixTimeMilliseconds(), 0);
 
@@ -303,5 +303,5 @@ public class DiscoveryTests
     private static PeerCapabilities Of(KeyPair keys, ulong sequence) => CapabilityRecords.Open(Sealed(keys, sequence), Now, out _)!;
 
     private static IReadOnlyList<DiscoveredTool> Rank(string? query, string[] capabilities, params ToolDefinition[] tools) =>
-        new ToolRanking(query, capabilities).Rank([.. tools.Select(t => new DiscoveredTool(new(t.Name), t, "p", 0.5, 0, Tiers.Registry))]);
+        new ToolRanking(query, capabilities).Rank([.. tools.Select(t => new DiscoveredTool(new(t.Name), t, "p", 0.5, 0, DiscoveryTiers.Registry))]);
 }

@@ -28,16 +28,16 @@ public sealed class DocumentIndexTests : IDisposable
             return works[^1];
         });
         using var cancellation = new CancellationTokenSource();
-        var search = Task.Run(() => index.SearchAsync(["quokkas"], all: true, 1, cancellation.Token));
+        var search = Task.Run(() => index.SearchAsync(["quokkas"], requireAll: true, 1, cancellation.Token));
         await Eventually.TrueAsync(() => works.Count > 0 && works[0].Progress.Done > 0);
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => search);
 
-        Assert.Single(await index.SearchAsync(["quokkas"], all: true, 1, default));
+        Assert.Single(await index.SearchAsync(["quokkas"], requireAll: true, 1, default));
         Assert.InRange(works[1].Progress.Total, 1, Documents - 1);
         for (var i = 0; i < Documents; i += 100)
         {
-            Assert.Single(await index.SearchAsync([$"Number{i}"], all: true, 1, default));
+            Assert.Single(await index.SearchAsync([$"Number{i}"], requireAll: true, 1, default));
         }
     }
 
@@ -46,10 +46,10 @@ public sealed class DocumentIndexTests : IDisposable
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.FullName, "one.md"), "Quokkas live on islands.");
         var builtCount = 0;
-        using var folders = new DocumentFolders(
-            begin: (what, said) => new WorkItem(what, said, new FakeTimeProvider(), _ => { }, _ => Interlocked.Increment(ref builtCount))
+        using var folders = new DocumentIndexCache(
+            beginWork: (what, said) => new WorkItem(what, said, new FakeTimeProvider(), _ => { }, _ => Interlocked.Increment(ref builtCount))
         );
-        new DocsSearch(folders).Offered(JsonSerializer.SerializeToElement(new { folder = _folder.FullName }));
+        new DocsSearchTool(folders).OnOffered(JsonSerializer.SerializeToElement(new { folder = _folder.FullName }));
         await Eventually.TrueAsync(() => Volatile.Read(ref builtCount) == 1);
     }
 
@@ -62,9 +62,9 @@ public sealed class DocumentIndexTests : IDisposable
         using var index = new DocumentIndex(_folder.FullName);
         await using (new FileStream(file, FileMode.Open, FileAccess.ReadWrite, FileShare.None))
         {
-            Assert.Single(await index.SearchAsync(["live"], all: true, 5, default));
+            Assert.Single(await index.SearchAsync(["live"], requireAll: true, 5, default));
         }
 
-        Assert.Equal(2, (await index.SearchAsync(["live"], all: true, 5, default)).Count);
+        Assert.Equal(2, (await index.SearchAsync(["live"], requireAll: true, 5, default)).Count);
     }
 }

@@ -87,7 +87,7 @@ public class JsonSchemaTests
     public void Unsupported_reference_or_pattern_is_reported_and_rejects_no_value(string schema, string reason)
     {
         Assert.True(JsonSchema.TryCompile(schema, out var compiled, out var error), error);
-        Assert.Contains(reason, compiled.Open.First(), StringComparison.Ordinal);
+        Assert.Contains(reason, compiled.UnenforcedRules.First(), StringComparison.Ordinal);
         Assert.Empty(compiled.Validate(JsonDocument.Parse("""{"a":"x.y","b":["x.y"]}""").RootElement));
     }
 

@@ -13,14 +13,14 @@ public class McpMessageStreamTests
 {
     private const string Response = """{"jsonrpc":"2.0","id":7,"result":{}}""";
     private static readonly string TooLong =
-        $$"""{"result":{"id":1,"text":"{{new string('x', McpMessageStream.MaxMessage)}}\"id\":2"},"jsonrpc":"2.0","id":"seven"}""";
+        $$"""{"result":{"id":1,"text":"{{new string('x', McpMessageStream.MaxMessageBytes)}}\"id\":2"},"jsonrpc":"2.0","id":"seven"}""";
 
     [Theory]
     [InlineData(McpFraming.Lines, Response + "\n" + Response + "\n")]
     [InlineData(McpFraming.Lines, Response)]
     [InlineData(McpFraming.Lines, "{\"id\":7,\"method\":\"x\",\n{\"method\":5}\nhello\n" + Response)]
     [InlineData(McpFraming.Events, "event: endpoint\ndata: /message?sessionId=5\n\n")]
-    [InlineData(McpFraming.Whole, Response)]
+    [InlineData(McpFraming.SingleMessage, Response)]
     [InlineData(McpFraming.Events, "event: message\r\nid: 1\r\ndata: " + Response + "\r\n\r\n: ping\n\ndata: " + Response + "\n\n")]
     [InlineData(McpFraming.Events, "data: {\"jsonrpc\":\"2.0\",\ndata: \"id\":7,\ndata: \"result\":{}}\n\n")]
     [InlineData(McpFraming.None, "<html>{")]
@@ -35,7 +35,7 @@ public class McpMessageStreamTests
     [Theory]
     [InlineData(McpFraming.Lines)]
     [InlineData(McpFraming.Events)]
-    [InlineData(McpFraming.Whole)]
+    [InlineData(McpFraming.SingleMessage)]
     public void Oversized_response_fails_only_its_own_call(Enum framing)
     {
         var (before, after) = framing switch
@@ -46,13 +46,13 @@ public class McpMessageStreamTests
         };
         var passed = Pass(
             (McpFraming)framing,
-            Encoding.UTF8.GetBytes($"{before}{TooLong}{after}{(framing is McpFraming.Whole ? "" : before + Response + after)}"),
+            Encoding.UTF8.GetBytes($"{before}{TooLong}{after}{(framing is McpFraming.SingleMessage ? "" : before + Response + after)}"),
             60_000
         );
         var error = JsonNode.Parse(passed.Split('\n')[0].Replace("data: ", "", StringComparison.Ordinal))!;
         Assert.Equal("seven", error["id"]!.GetValue<string>());
-        Assert.Equal(McpMessageStream.Unusable, error["error"]!["code"]!.GetValue<int>());
-        Assert.True(framing is McpFraming.Whole || passed.Contains(Response, StringComparison.Ordinal));
+        Assert.Equal(McpMessageStream.InvalidResponseCode, error["error"]!["code"]!.GetValue<int>());
+        Assert.True(framing is McpFraming.SingleMessage || passed.Contains(Response, StringComparison.Ordinal));
     }
 
     [Property]
@@ -65,7 +65,7 @@ public class McpMessageStreamTests
                 new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }
             )
         );
-        var responseId = new AnswerId();
+        var responseId = new JsonRpcResponseIdScanner();
         foreach (var part in json.Chunk(size + 1))
         {
             responseId.Read(part);

@@ -96,7 +96,7 @@ public sealed class TableQueryToolTests : IDisposable
             }
         );
         Assert.Equal("[[1],[2],[3]]", JsonDocument.Parse(run.Structured!).RootElement.GetProperty("rows").GetRawText());
-        Assert.Contains("more than 3 rows", run.LeftOut, StringComparison.Ordinal);
+        Assert.Contains("more than 3 rows", run.TruncationNote, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -107,9 +107,9 @@ public sealed class TableQueryToolTests : IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => RunAsync(new { file = "t.db", sql = Sql }, caller.Token));
     }
 
-    private Task<ToolRun> RunAsync(object parameters, CancellationToken cancellationToken = default)
+    private Task<ToolRunResult> RunAsync(object parameters, CancellationToken cancellationToken = default)
     {
-        var tool = new TableQuery(new ToolFolders([_folder], Path.Combine(_folder, "data")));
+        var tool = new TableQueryTool(new ToolFolders([_folder], Path.Combine(_folder, "data")));
         return tool.RunAsync(JsonSerializer.SerializeToElement(new { local = true }), JsonSerializer.SerializeToElement(parameters), cancellationToken);
     }
 }

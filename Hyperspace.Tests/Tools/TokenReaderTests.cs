@@ -30,7 +30,7 @@ public class TokenReaderTests
     public async Task Oversized_line_returns_an_error_and_ends_the_stream(bool events)
     {
         var reader = new TokenReader(
-            new MemoryStream(Encoding.UTF8.GetBytes("data: ok\n\ndata: " + new string('x', TokenReader.MaxToken + 1) + "\n\ndata: more\n\n")),
+            new MemoryStream(Encoding.UTF8.GetBytes("data: ok\n\ndata: " + new string('x', TokenReader.MaxTokenBytes + 1) + "\n\ndata: more\n\n")),
             events
         );
         ToolToken? token;
@@ -47,7 +47,7 @@ public class TokenReaderTests
     {
         var reader = new TokenReader(
             new MemoryStream(Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("data: " + new string('x', 30_000) + "\n", 3)) + "\n")),
-            events: true
+            isEventStream: true
         );
         Assert.StartsWith("TOO_LARGE", (await reader.ReadAsync(CancellationToken.None))!.Error, StringComparison.Ordinal);
     }

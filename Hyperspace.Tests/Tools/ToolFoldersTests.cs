@@ -22,9 +22,9 @@ public sealed class ToolFoldersTests : IDisposable
         Directory.CreateSymbolicLink(At("to-data"), "to-work/data");
 
         var folders = new ToolFolders([At(folder)], At(data));
-        Assert.NotNull(folders.Find("open.csv").Path);
-        Assert.Contains("the peer's data directory", folders.Find("data/own.csv").Refusal?.Message, StringComparison.Ordinal);
-        Assert.Equal(["open.csv"], folders.FilesIn(At(folder)).Select(folders.NameOf));
+        Assert.NotNull(folders.Resolve("open.csv").Path);
+        Assert.Contains("the peer's data directory", folders.Resolve("data/own.csv").Refusal?.Message, StringComparison.Ordinal);
+        Assert.Equal(["open.csv"], folders.EnumerateFiles(At(folder)).Select(folders.GetRelativeName));
     }
 
     private string At(string path) => Path.Combine(_directory.FullName, path);

@@ -37,11 +37,11 @@ public class ToolPriceTests
     [Property(MaxTest = 500)]
     public Property Max_price_of_the_call_takes_precedence_over_the_quote() => Prop.ForAll(Prices, Prices, Prices, (price, allowed, known) =>
         {
-            Assert.Null(PriceLimits.Check(price, price, null));
-            Assert.Null(PriceLimits.Check(price, null, price));
-            Assert.Equal(price.IsWithin(allowed) ? null : ErrorCodes.PriceChanged, PriceLimits.Check(price, allowed, known)?.Code);
-            Assert.Equal(price.IsWithin(known) ? null : ErrorCodes.PriceChanged, PriceLimits.Check(price, null, known)?.Code);
-            Assert.Equal(price.Amount.IsZero ? null : ErrorCodes.PaymentRequired, PriceLimits.Check(price, null, null)?.Code);
+            Assert.Null(PriceLimits.Validate(price, price, null));
+            Assert.Null(PriceLimits.Validate(price, null, price));
+            Assert.Equal(price.IsWithin(allowed) ? null : ErrorCodes.PriceChanged, PriceLimits.Validate(price, allowed, known)?.Code);
+            Assert.Equal(price.IsWithin(known) ? null : ErrorCodes.PriceChanged, PriceLimits.Validate(price, null, known)?.Code);
+            Assert.Equal(price.Amount.IsZero ? null : ErrorCodes.PaymentRequired, PriceLimits.Validate(price, null, null)?.Code);
         });
 
     [Fact]
@@ -49,7 +49,7 @@ public class ToolPriceTests
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-prices-");
         const int capacity = 100;
-        using (var prices = ShownPrices.Open(directory.FullName, NoLogger.Instance, capacity))
+        using (var prices = PriceQuotes.Open(directory.FullName, NoLogger.Instance, capacity))
         {
             for (var i = 0; i < 5 * capacity; i += 50)
             {
@@ -60,15 +60,15 @@ public class ToolPriceTests
             Assert.Null(prices.Find(new("tool 0")));
         }
 
-        using (var prices = ShownPrices.Open(directory.FullName, NoLogger.Instance, capacity))
+        using (var prices = PriceQuotes.Open(directory.FullName, NoLogger.Instance, capacity))
         {
             Assert.Equal(Of(450), prices.Find(new("again and again")));
             Assert.All(Enumerable.Range(401, capacity - 1), n => Assert.Equal(Of(n), prices.Find(new($"tool {n}"))));
             Assert.All(Enumerable.Range(0, 401), n => Assert.Null(prices.Find(new($"tool {n}"))));
         }
 
-        File.WriteAllText(Path.Combine(directory.FullName, ShownPrices.FileName), new string('x', 8192));
-        using (var prices = ShownPrices.Open(directory.FullName, NoLogger.Instance, capacity))
+        File.WriteAllText(Path.Combine(directory.FullName, PriceQuotes.FileName), new string('x', 8192));
+        using (var prices = PriceQuotes.Open(directory.FullName, NoLogger.Instance, capacity))
         {
             Assert.Null(prices.Find(new("again and again")));
             prices.Put((new("new"), Of(7)));

@@ -32,7 +32,7 @@ public class ToolRegistryStateTests
         Assert.Equal(ErrorCodes.InvalidParams, Refused(Tool("a", "", [.. Enumerable.Range(0, 33).Select(i => $"tag{i}")])));
         Assert.Equal(ErrorCodes.InvalidParams, Refused(Tool("a") with { InputSchema = """{"$ref":"http://x/"}""" }));
         var full = Enumerable
-            .Range(0, ToolLimits.Tools)
+            .Range(0, ToolLimits.MaxTools)
             .Aggregate(ToolRegistryState.Empty, (s, i) => PersistAndReply(s, new ToolCommands.Register(Tool($"t{i}"), Provider)));
         Assert.Equal(ErrorCodes.TooLarge, full.Decide(new ToolCommands.Register(Tool("more"), Provider)).Refusal?.Code);
 
@@ -70,7 +70,7 @@ public class ToolRegistryStateTests
         Assert.Equal(["server-2.read", "server.read", "server.write"], state.Tools.Keys);
         state = PersistAndReply(state, new ToolCommands.Unregister("server-2.read"));
         Assert.Equal([one.Spec.Key], state.Servers.Keys);
-        Assert.Equal(["server.read"], PersistAndReply(state, one with { Listed = one.Listed.Take(1).ToList() }).Tools.Keys);
+        Assert.Equal(["server.read"], PersistAndReply(state, one with { ListedTools = one.ListedTools.Take(1).ToList() }).Tools.Keys);
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public class ToolRegistryStateTests
             .Empty.Decide(Attach("x", "@scope/odd server!", "a b", "a_b", new string('n', 200) + "1", new string('n', 200) + "2"))
             .Names;
         Assert.Equal(4, names.Distinct().Count());
-        Assert.All(names, n => Assert.True(ToolRules.IsName(n), n));
+        Assert.All(names, n => Assert.True(ToolValidation.IsValidName(n), n));
     }
 
     [Fact]
@@ -89,14 +89,14 @@ public class ToolRegistryStateTests
         var odd = new McpTool("odd", "d", """{"type":"object","properties":{"a":{"type":"strin"}}}""");
         var twice = new McpTool("twice", "d", """{"type":"object","type":"object"}""");
         var attach = Attach("x", "server", "read");
-        attach = attach with { Listed = [.. attach.Listed, odd, twice] };
+        attach = attach with { ListedTools = [.. attach.ListedTools, odd, twice] };
         var decision = ToolRegistryState.Empty.Decide(attach);
         Assert.Equal(["server.read"], decision.Names);
         Assert.Equal(2, decision.Skipped.Count);
         Assert.Contains("'odd'", decision.Skipped[0].Message, StringComparison.Ordinal);
         Assert.Contains("'/properties/a/type'", decision.Skipped[0].Message, StringComparison.Ordinal);
-        Assert.Single(ToolRegistryState.Empty.Decide(attach with { Wanted = ["read", "odd"] }).Skipped);
-        Assert.Equal(ErrorCodes.InvalidParams, ToolRegistryState.Empty.Decide(attach with { Listed = [odd] }).Refusal?.Code);
+        Assert.Single(ToolRegistryState.Empty.Decide(attach with { SelectedTools = ["read", "odd"] }).Skipped);
+        Assert.Equal(ErrorCodes.InvalidParams, ToolRegistryState.Empty.Decide(attach with { ListedTools = [odd] }).Refusal?.Code);
         Assert.NotEqual(odd.Pin, twice.Pin);
     }
 
@@ -107,7 +107,7 @@ public class ToolRegistryStateTests
         var decision = ToolRegistryState.Empty.Decide(
             attach with
             {
-                Listed = [.. attach.Listed, new McpTool("research", "d", """{"type":"object"}""") { Unusable = "it runs only as a task" }],
+                ListedTools = [.. attach.ListedTools, new McpTool("research", "d", """{"type":"object"}""") { UnusableReason = "it runs only as a task" }],
             }
         );
         Assert.Equal(["server.read"], decision.Names);
@@ -158,15 +158,15 @@ public class ToolRegistryStateTests
     public void Changes_are_reported_per_field_with_old_and_new_values()
     {
         var approved = Tool("t", new string('x', 500) + "reads") with { InputSchema = """{"type":"object","properties":{"a":{"type":"string"}}}""" };
-        Assert.Null(new McpTool("t", approved.Description, """{"properties":{"a":{"type":"string"}},"type":"object"}""").ChangesSince(approved));
-        var changes = new McpTool("t", new string('x', 500) + "writes\u202e", """{"type":"object","properties":{"a":{"type":"number"},"b":{}}}""").ChangesSince(
+        Assert.Null(new McpTool("t", approved.Description, """{"properties":{"a":{"type":"string"}},"type":"object"}""").DescribeChangesSince(approved));
+        var changes = new McpTool("t", new string('x', 500) + "writes\u202e", """{"type":"object","properties":{"a":{"type":"number"},"b":{}}}""").DescribeChangesSince(
             approved
         );
         Assert.Contains("description: …xxxxxxxxxxxxxxxxxxxxreads → …xxxxxxxxxxxxxxxxxxxxwrites\\u{202e}", changes, StringComparison.Ordinal);
         Assert.Contains("""inputSchema/properties/a/type: "string" → "number"; inputSchema/properties/b: nothing → {}""", changes, StringComparison.Ordinal);
         var members = string.Join(',', Enumerable.Range(0, 500).Select(i => $"\"{i}{new string('n', 100)}\":\"{new string('v', 1000)}\""));
         var far = new McpTool("t", "d", $$$"""{"properties":{{{{members}}}}}""");
-        Assert.InRange(far.ChangesSince(approved)!.Length, 100, 5000);
+        Assert.InRange(far.DescribeChangesSince(approved)!.Length, 100, 5000);
     }
 
     [Fact]
@@ -174,14 +174,14 @@ public class ToolRegistryStateTests
     {
         // The pin as persisted by a build that predates the current pinning rule.
         const string Pin = "97c9b6faea700a1bc2eeb583b54e1410b05f00b6efd7867d2a76f34f148b6f59";
-        var attach = Attach("x", "server") with { Listed = [new McpTool("read", "does", """{"type":"object","required":["b","a"]}""")] };
+        var attach = Attach("x", "server") with { ListedTools = [new McpTool("read", "does", """{"type":"object","required":["b","a"]}""")] };
         var state = PersistAndReply(ToolRegistryState.Empty, attach);
         var tool = state.Tools["server.read"];
         Assert.NotEqual(Pin, McpToolConfiguration.Parse(tool.Provider.Configuration).Pin);
         var old = tool with { Provider = tool.Provider with { Configuration = new McpToolConfiguration(attach.Spec.Key, "read", Pin).ToString() } };
         state = PersistAndReply(
             state.Apply(new ToolAdded(old)),
-            new FollowMcpServer(attach.Spec.Key, [new McpTool("read", "does", """{"required":["a","b"],"type":"object"}""")])
+            new McpToolsListed(attach.Spec.Key, [new McpTool("read", "does", """{"required":["a","b"],"type":"object"}""")])
         );
         Assert.Equal(tool.Provider, state.Tools["server.read"].Provider);
     }
@@ -189,11 +189,11 @@ public class ToolRegistryStateTests
     [Fact]
     public void Delisted_server_tool_is_withdrawn_until_it_returns_unchanged()
     {
-        var attach = Attach("x", "server", "read", "write") with { Wanted = ["read", "write"] };
+        var attach = Attach("x", "server", "read", "write") with { SelectedTools = ["read", "write"] };
         var state = PersistAndReply(ToolRegistryState.Empty, attach);
         state = PersistAndReply(state, Follow(attach, "read", "new"));
         Assert.Equal(["server.read"], state.Tools.Keys);
-        var changed = state.Decide(new FollowMcpServer(attach.Spec.Key, [attach.Listed[0], new McpTool("write", "does more", """{"type":"object"}""")]));
+        var changed = state.Decide(new McpToolsListed(attach.Spec.Key, [attach.ListedTools[0], new McpTool("write", "does more", """{"type":"object"}""")]));
         Assert.Empty(changed.Events);
         Assert.Contains("does → does more", changed.Skipped.Single().Message, StringComparison.Ordinal);
         Assert.Equal(["server.read", "server.write"], PersistAndReply(state, Follow(attach, "read", "write")).Tools.Keys);
@@ -220,8 +220,8 @@ public class ToolRegistryStateTests
         for (var round = 0; round < 4; round++)
         {
             state = PersistAndReply(state, Follow(attach, [.. Enumerable.Range(0, 1000).Select(i => $"t{round}-{i}")]));
-            Assert.Equal(ToolLimits.Tools, state.Tools.Count);
-            Assert.InRange(state.Withdrawn.Count, 0, ToolLimits.Tools);
+            Assert.Equal(ToolLimits.MaxTools, state.Tools.Count);
+            Assert.InRange(state.Withdrawn.Count, 0, ToolLimits.MaxTools);
         }
     }
 
@@ -232,7 +232,7 @@ public class ToolRegistryStateTests
             {
                 0 => PersistAndReply(s, new ToolCommands.Register(Tool($"t{step.Name % 8}", $"d{step.Kind}", "tag"), Provider)),
                 1 => PersistAndReply(s, new ToolCommands.Unregister($"t{step.Name % 8}")),
-                2 => PersistAndReply(s, Attach($"s{step.Name % 3}", "s", $"a{step.Kind % 4}", "b") with { Wanted = step.Kind % 2 == 0 ? null : ["b"] }),
+                2 => PersistAndReply(s, Attach($"s{step.Name % 3}", "s", $"a{step.Kind % 4}", "b") with { SelectedTools = step.Kind % 2 == 0 ? null : ["b"] }),
                 3 => PersistAndReply(s, new ToolCommands.Unregister(s.Tools.Keys.Concat(["none"]).ElementAt(step.Name % (s.Tools.Count + 1)))),
                 _ => PersistAndReply(s, Follow(Attach($"s{step.Name % 3}", "s"), $"a{step.Kind % 4}")),
             });
@@ -252,11 +252,11 @@ public class ToolRegistryStateTests
         var omitted = free with { IsPriceOmitted = true };
         var priced = PersistAndReply(PersistAndReply(ToolRegistryState.Empty, omitted), Attach("x", "server", "read"));
         Assert.Contains("'server.read' is already registered at 0.000001 USDC", priced.Decide(omitted).Refusal!.Message, StringComparison.Ordinal);
-        Assert.NotNull(priced.Decide(omitted with { Wanted = ["write"] }).Refusal);
+        Assert.NotNull(priced.Decide(omitted with { SelectedTools = ["write"] }).Refusal);
         Assert.Null(PersistAndReply(priced, free).Decide(omitted).Refusal);
     }
 
-    private static FollowMcpServer Follow(AttachMcpServer server, params string[] tools) => new(server.Spec.Key, Attach("x", "server", tools).Listed);
+    private static McpToolsListed Follow(AttachMcpServer server, params string[] tools) => new(server.Spec.Key, Attach("x", "server", tools).ListedTools);
 
     private static AttachMcpServer Attach(string command, string serverName, params string[] tools) =>
         new(
@@ -274,7 +274,7 @@ public class ToolRegistryStateTests
         {
             ToolCommands.Register register => state.Decide(register),
             ToolCommands.Unregister unregister => state.Decide(unregister),
-            FollowMcpServer follow => state.Decide(follow),
+            McpToolsListed follow => state.Decide(follow),
             _ => state.Decide((AttachMcpServer)command),
         };
         return decision.Events.Aggregate(state, (s, e) =>

@@ -25,7 +25,7 @@ public partial class ToolRequestSignerTests
     [Fact]
     public void Signature_base_matches_the_rfc_9421_test_vector()
     {
-        var (_, text) = SignedRequests.Base(
+        var (_, text) = ToolRequestSigner.BuildSignatureBase(
             [
                 ("date", "Tue, 20 Apr 2021 02:07:55 GMT"),
                 ("@method", "POST"),
@@ -76,7 +76,7 @@ public partial class ToolRequestSignerTests
                 sent = new Sent(request.Method, request.Path + request.QueryString, headers, await new StreamReader(request.Body).ReadToEndAsync());
                 return "3";
             }));
-        using var http = new HttpRunner(new SignedRequests(ChannelPair.Payee, TimeProvider.System));
+        using var http = new HttpRunner(new ToolRequestSigner(ChannelPair.Payee, TimeProvider.System));
         var provider = $$"""{"type":"http","url":"{{site.Urls.First()}}/sum?key=1"{{configuration}}}""";
         var run = await http.RunAsync(Tool, provider, Parameters, new PricedCall(call, ToolPrice.From(Tool)), CancellationToken.None);
         Assert.Equal("3", run.Content);

@@ -46,7 +46,7 @@ public class ToolRunResultTests
     {
         var run = RoundTripOverWire(ToRun($$"""{"content":[{"type":"text","text":"first"},{{block}}]}"""));
         Assert.True(run.Ok, run.Error);
-        Assert.Null(run.LeftOut);
+        Assert.Null(run.TruncationNote);
         Assert.Equal(2, run.Blocks.Count);
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(block), ContentBlocks.ToJson(run.Blocks[1])), ContentBlocks.ToJson(run.Blocks[1]).ToJsonString());
         Assert.StartsWith("first\n", run.Content, StringComparison.Ordinal);
@@ -69,7 +69,7 @@ public class ToolRunResultTests
         var run = ToRun($$"""{"content":[{"type":"text","text":"{{text}}"}],"structuredContent":{"content":"{{text}}"} }""");
         Assert.True(run.Ok, run.Error);
         Assert.Equal(text, run.Content);
-        Assert.Contains("the structured result of 2500014 characters", run.LeftOut, StringComparison.Ordinal);
+        Assert.Contains("the structured result of 2500014 characters", run.TruncationNote, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -102,8 +102,8 @@ public class ToolRunResultTests
     public void Two_megabyte_image_and_long_text_arrive_intact()
     {
         var (picture, text) = (Picture(2 * 1024 * 1024), new string('ö', 900_000));
-        var run = RoundTripOverWire(ToolRun.Success(text, """{"a":1}""", [picture]));
-        Assert.Null(run.LeftOut);
+        var run = RoundTripOverWire(ToolRunResult.Success(text, """{"a":1}""", [picture]));
+        Assert.Null(run.TruncationNote);
         Assert.Equal(text, run.Content);
         Assert.Equal(picture, run.Blocks.Single());
     }
@@ -132,25 +132,25 @@ public class ToolRunResultTests
         );
         Assert.True(run.Ok);
         Assert.Contains("the caption", run.Content, StringComparison.Ordinal);
-        Assert.Contains("image image/png, 4194304 bytes", run.LeftOut, StringComparison.Ordinal);
-        Assert.Contains(run.LeftOut!, run.Content, StringComparison.Ordinal);
+        Assert.Contains("image image/png, 4194304 bytes", run.TruncationNote, StringComparison.Ordinal);
+        Assert.Contains(run.TruncationNote!, run.Content, StringComparison.Ordinal);
         Assert.Equal("text", ContentBlocks.ToJson(run.Blocks.Single())["type"]!.GetValue<string>());
     }
 
     [Fact]
     public void Result_fails_when_all_of_its_content_is_oversized()
     {
-        Assert.StartsWith(ErrorCodes.TooLarge, ToolRun.Success("[image]", null, [Picture(MaxFrameBytes)]).Error, StringComparison.Ordinal);
-        Assert.StartsWith(ErrorCodes.TooLarge, ToolRun.Success("", $"\"{new string('x', MaxFrameBytes)}\"").Error, StringComparison.Ordinal);
-        Assert.True(ToolRun.Success("").Ok);
+        Assert.StartsWith(ErrorCodes.TooLarge, ToolRunResult.Success("[image]", null, [Picture(MaxFrameBytes)]).Error, StringComparison.Ordinal);
+        Assert.StartsWith(ErrorCodes.TooLarge, ToolRunResult.Success("", $"\"{new string('x', MaxFrameBytes)}\"").Error, StringComparison.Ordinal);
+        Assert.True(ToolRunResult.Success("").Ok);
     }
 
     [Fact]
     public void Long_text_is_truncated_at_a_character_boundary_with_a_notice()
     {
-        var run = RoundTripOverWire(ToolRun.Success(string.Concat(Enumerable.Repeat("a👋", MaxFrameBytes / 4))));
+        var run = RoundTripOverWire(ToolRunResult.Success(string.Concat(Enumerable.Repeat("a👋", MaxFrameBytes / 4))));
         Assert.True(run.Ok);
-        Assert.Contains("of 3145728 characters", run.LeftOut, StringComparison.Ordinal);
+        Assert.Contains("of 3145728 characters", run.TruncationNote, StringComparison.Ordinal);
         Assert.DoesNotContain('\ufffd', run.Content);
     }
 
@@ -162,9 +162,9 @@ public class ToolRunResultTests
         {
             var blocks = pictures.Take(6).Select(Picture).ToList();
             var (text, structured) = (new string('ß', texts.Item1), texts.Item2 == 0 ? null : $"\"{new string('x', texts.Item2)}\"");
-            var run = ToolRun.Success(text, structured, blocks);
+            var run = ToolRunResult.Success(text, structured, blocks);
             var isWhole = run.Content == text && run.Structured == structured && run.Blocks.SequenceEqual(blocks);
-            return new ToolInvocationFrame { Outcome = OutcomeOf(run) }.CalculateSize() <= MaxFrameBytes && isWhole == (run.LeftOut is null);
+            return new ToolInvocationFrame { Outcome = OutcomeOf(run) }.CalculateSize() <= MaxFrameBytes && isWhole == (run.TruncationNote is null);
         });
     }
 
@@ -226,23 +226,23 @@ public class ToolRunResultTests
                     new ContentBlock { Json = json, Data = ByteString.CopyFrom(1, 2, 3) },
                 },
             };
-            var run = ToolRun.Of(outcome);
-            Assert.True(run.Blocks.Count == 1 || run.LeftOut is not null, json);
+            var run = ToolRunResult.FromOutcome(outcome);
+            Assert.True(run.Blocks.Count == 1 || run.TruncationNote is not null, json);
             AssertSerializable(OutcomeOf(run));
         }
     }
 
-    private static ToolRun ToRun(string result)
+    private static ToolRunResult ToRun(string result)
     {
         var message = Encoding.UTF8.GetBytes(result);
         SurrogatePairs.ReplaceUnpaired(message);
         using var document = JsonDocument.Parse(message);
-        return McpResults.ToRun(document.RootElement);
+        return McpResultConverter.ToResult(document.RootElement);
     }
 
-    private static ContentBlock Picture(int bytes) => ContentBlocks.Of(new byte[bytes], "image/png");
+    private static ContentBlock Picture(int bytes) => ContentBlocks.FromBytes(new byte[bytes], "image/png");
 
-    private static ToolOutcome OutcomeOf(ToolRun run) =>
+    private static ToolOutcome OutcomeOf(ToolRunResult run) =>
         new()
         {
             Ok = run.Ok,
@@ -250,21 +250,21 @@ public class ToolRunResultTests
             Structured = run.Structured ?? "",
             Error = run.Error ?? "",
             Blocks = { run.Blocks },
-            LeftOut = run.LeftOut ?? "",
+            LeftOut = run.TruncationNote ?? "",
         };
 
     /// <summary>Returns the result as a remote caller receives it.</summary>
-    private static ToolRun RoundTripOverWire(ToolRun run)
+    private static ToolRunResult RoundTripOverWire(ToolRunResult run)
     {
         var frame = new ToolInvocationFrame { Outcome = OutcomeOf(run) }.ToByteArray();
         Assert.True(frame.Length <= MaxFrameBytes);
-        return ToolRun.Of(ToolInvocationFrame.Parser.ParseFrom(frame).Outcome);
+        return ToolRunResult.FromOutcome(ToolInvocationFrame.Parser.ParseFrom(frame).Outcome);
     }
 
     /// <summary>Asserts that an outcome can be serialized as <c>tool.invoke</c> and <c>/pay</c> serialize it.</summary>
     private static void AssertSerializable(ToolOutcome outcome)
     {
-        var run = ToolRun.Of(outcome);
+        var run = ToolRunResult.FromOutcome(outcome);
         var reply = new JsonObject
         {
             ["result"] = JsonSerializer.SerializeToNode(
@@ -272,7 +272,7 @@ public class ToolRunResultTests
                     new InvocationResult(run.Ok, run.Content, run.Structured, run.Error, TimeSpan.Zero, Amount.MicroUsdc(0), null)
                     {
                         Blocks = run.Blocks,
-                        TruncationNote = run.LeftOut,
+                        TruncationNote = run.TruncationNote,
                     },
                     "{}"
                 ),
@@ -280,6 +280,6 @@ public class ToolRunResultTests
             ),
         };
         Assert.NotEmpty(new JsonArray(reply).ToJsonString());
-        Assert.NotEmpty(SaleResponses.BodyOf(outcome));
+        Assert.NotEmpty(SaleResponses.SerializeBody(outcome));
     }
 }

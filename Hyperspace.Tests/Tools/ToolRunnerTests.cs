@@ -16,13 +16,13 @@ public sealed class ToolRunnerTests : IDisposable
 {
     private static readonly ToolDefinition Definition = new("t", "", [], "", Amount.MicroUsdc(0));
     private readonly string _folder = Directory.CreateTempSubdirectory("hyperspace-docs-").FullName;
-    private readonly DocumentFolders _folders = new();
-    private readonly FetchPage _pages = new();
+    private readonly DocumentIndexCache _folders = new();
+    private readonly FetchPageTool _pages = new();
     private readonly BuiltinRunner _builtin;
 
     public ToolRunnerTests()
     {
-        _builtin = new BuiltinRunner([new DocsSearch(_folders), new DocsRead(_folders), _pages]);
+        _builtin = new BuiltinRunner([new DocsSearchTool(_folders), new DocsReadTool(_folders), _pages]);
         File.WriteAllText(
             Path.Combine(_folder, "channels.md"),
             "# Payment channels\n\nA voucher raises the cumulative amount.\n\n## Closing\n\nThe payee closes with the highest "
@@ -105,7 +105,7 @@ public sealed class ToolRunnerTests : IDisposable
     public void Invalid_provider_configuration_is_rejected()
     {
         var runners = new ToolRunners([_builtin]);
-        Assert.Null(runners.Accept(new ToolProvider("builtin", """{"tool":"fetch-page"}""")));
+        Assert.Null(runners.Validate(new ToolProvider("builtin", """{"tool":"fetch-page"}""")));
         foreach (
             var (type, configuration) in new[]
             {
@@ -116,7 +116,7 @@ public sealed class ToolRunnerTests : IDisposable
             }
         )
         {
-            Assert.Equal(ErrorCodes.InvalidParams, runners.Accept(new ToolProvider(type, configuration))?.Code);
+            Assert.Equal(ErrorCodes.InvalidParams, runners.Validate(new ToolProvider(type, configuration))?.Code);
         }
     }
 
@@ -134,7 +134,7 @@ public sealed class ToolRunnerTests : IDisposable
     public void Provider_with_an_unknown_or_malformed_parameter_is_rejected(string type, string configuration, string said)
     {
         using var http = new HttpRunner();
-        Assert.StartsWith(said, new ToolRunners([_builtin, http]).Accept(new ToolProvider(type, configuration))?.Message, StringComparison.Ordinal);
+        Assert.StartsWith(said, new ToolRunners([_builtin, http]).Validate(new ToolProvider(type, configuration))?.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -278,13 +278,13 @@ public sealed class ToolRunnerTests : IDisposable
         Assert.Equal("привет", (await Fetch(site, "/cyrillic")).Content);
         var run = await Fetch(site, "/long");
         Assert.True(run.Ok, run.Error);
-        Assert.Contains("10000 more characters", run.LeftOut, StringComparison.Ordinal);
-        Assert.EndsWith($"[{run.LeftOut}]", run.Content, StringComparison.Ordinal);
+        Assert.Contains("10000 more characters", run.TruncationNote, StringComparison.Ordinal);
+        Assert.EndsWith($"[{run.TruncationNote}]", run.Content, StringComparison.Ordinal);
     }
 
     private static readonly byte[] Png = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0xff, 0x00];
 
-    private static async Task<ToolRun> PostAsync(WebApplication site, string path)
+    private static async Task<ToolRunResult> PostAsync(WebApplication site, string path)
     {
         using var http = new HttpRunner();
         return await http.RunAsync(Definition, JsonSerializer.Serialize(new { url = site.Urls.First() + path }), "{}", CancellationToken.None);
@@ -304,12 +304,12 @@ public sealed class ToolRunnerTests : IDisposable
         return tokens;
     }
 
-    private static int Count(ToolRun run) => JsonDocument.Parse(run.Structured!).RootElement.GetProperty("passages").GetArrayLength();
+    private static int Count(ToolRunResult run) => JsonDocument.Parse(run.Structured!).RootElement.GetProperty("passages").GetArrayLength();
 
-    private Task<ToolRun> Docs(string tool, object parameters) =>
+    private Task<ToolRunResult> Docs(string tool, object parameters) =>
         _builtin.RunAsync(Definition, JsonSerializer.Serialize(new { tool, folder = _folder }), JsonSerializer.Serialize(parameters), CancellationToken.None);
 
-    private Task<ToolRun> Fetch(WebApplication site, string path) =>
+    private Task<ToolRunResult> Fetch(WebApplication site, string path) =>
         _builtin.RunAsync(
             Definition,
             """{"tool":"fetch-page","allowPrivate":true}""",
@@ -340,7 +340,7 @@ public sealed class ToolRunnerTests : IDisposable
             site.MapPost("/sound", () => Results.Bytes(Png, "audio/ogg"));
             site.MapPost("/file", () => Results.Bytes(Png, "application/pdf"));
             site.MapPost("/strange", () => Results.Bytes(Png, "text/plain; charset=x-none"));
-            site.MapPost("/huge", () => Results.Bytes(new byte[ToolLimits.ResultBytes + 1], "image/png"));
+            site.MapPost("/huge", () => Results.Bytes(new byte[ToolLimits.MaxResultBytes + 1], "image/png"));
             site.MapGet("/loop", () => Results.Redirect("/loop"));
             site.MapPost("/echo", async (HttpRequest request) =>
             {

@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Tools;
 /// <summary>Tests the web research tool against a loopback site that uses the documented response formats of MediaWiki and SearXNG.</summary>
 public sealed class WebResearchToolTests : IDisposable
 {
-    private readonly FetchPage _pages = new();
+    private readonly FetchPageTool _pages = new();
 
     public void Dispose() => _pages.Dispose();
 
@@ -99,8 +99,8 @@ public sealed class WebResearchToolTests : IDisposable
                 ));
         });
 
-    private Task<ToolRun> RunAsync(Uri search, string query) =>
-        new WebResearch(_pages, search).RunAsync(
+    private Task<ToolRunResult> RunAsync(Uri search, string query) =>
+        new WebResearchTool(_pages, search).RunAsync(
             JsonSerializer.SerializeToElement(new { local = true }),
             JsonSerializer.SerializeToElement(new { query }),
             CancellationToken.None

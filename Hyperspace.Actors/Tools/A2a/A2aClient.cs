@@ -20,25 +20,25 @@ namespace Hyperspace.Actors.Tools.A2a;
 internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnlyDictionary<string, string> headers)
 {
     // Allows for a base64-encoded result and its envelope.
-    private const int MaxAnswer = 2 * ToolLimits.ResultBytes;
+    private const int MaxResponseBytes = 2 * ToolLimits.MaxResultBytes;
 
     // A few recent messages are enough to find the agent's last reply.
-    private const int History = 4;
+    private const int HistoryLength = 4;
 
     /// <summary>Sends a message and yields the agent's responses until the stream ends or the caller stops enumerating.</summary>
-    /// <param name="given">The tool's parameters: message, data, contextId and taskId.</param>
+    /// <param name="arguments">The tool's parameters: message, data, contextId and taskId.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
-    public async IAsyncEnumerable<AgentAnswer> SendAsync(JsonElement given, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<A2aAgentResponse> SendAsync(JsonElement arguments, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var parameters = new JsonObject
         {
-            ["message"] = MessageOf(given),
+            ["message"] = CreateMessage(arguments),
             ["configuration"] = agent.IsLegacy ? new JsonObject { ["blocking"] = false } : new JsonObject { ["returnImmediately"] = true },
         };
         using var request = agent.Streams
-            ? RequestOf("SendStreamingMessage", "message/stream", HttpMethod.Post, "message:stream", parameters)
-            : RequestOf("SendMessage", "message/send", HttpMethod.Post, "message:send", parameters);
+            ? CreateRequest("SendStreamingMessage", "message/stream", HttpMethod.Post, "message:stream", parameters)
+            : CreateRequest("SendMessage", "message/send", HttpMethod.Post, "message:send", parameters);
         using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
@@ -51,28 +51,28 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         {
             if (item.Data.Length > 0)
             {
-                yield return AgentAnswer.Read(item.Data);
+                yield return A2aAgentResponse.Parse(item.Data);
             }
         }
     }
 
     /// <summary>Gets the current state of a task.</summary>
     /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
-    public Task<AgentAnswer> GetTaskAsync(string id, CancellationToken cancellationToken) =>
+    public Task<A2aAgentResponse> GetTaskAsync(string id, CancellationToken cancellationToken) =>
         CallAsync(
-            RequestOf("GetTask", "tasks/get", HttpMethod.Get, $"tasks/{Uri.EscapeDataString(id)}", new JsonObject { ["id"] = id, ["historyLength"] = History }),
+            CreateRequest("GetTask", "tasks/get", HttpMethod.Get, $"tasks/{Uri.EscapeDataString(id)}", new JsonObject { ["id"] = id, ["historyLength"] = HistoryLength }),
             cancellationToken
         );
 
     /// <summary>Requests cancellation of a task.</summary>
     /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
-    public Task<AgentAnswer> CancelTaskAsync(string id, CancellationToken cancellationToken) =>
+    public Task<A2aAgentResponse> CancelTaskAsync(string id, CancellationToken cancellationToken) =>
         CallAsync(
-            RequestOf("CancelTask", "tasks/cancel", HttpMethod.Post, $"tasks/{Uri.EscapeDataString(id)}:cancel", new JsonObject { ["id"] = id }),
+            CreateRequest("CancelTask", "tasks/cancel", HttpMethod.Post, $"tasks/{Uri.EscapeDataString(id)}:cancel", new JsonObject { ["id"] = id }),
             cancellationToken
         );
 
-    private async Task<AgentAnswer> CallAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    private async Task<A2aAgentResponse> CallAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         using (request)
         {
@@ -81,32 +81,32 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         }
     }
 
-    private static async Task<AgentAnswer> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    private static async Task<A2aAgentResponse> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         using var body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
-        if (await BoundedReader.ReadAsync(body, MaxAnswer, cancellationToken).ConfigureAwait(false) is not { } bytes)
+        if (await BoundedReader.ReadAsync(body, MaxResponseBytes, cancellationToken).ConfigureAwait(false) is not { } bytes)
         {
-            return AgentAnswer.Unreadable($"The agent's response exceeds {MaxAnswer} bytes.");
+            return A2aAgentResponse.Unreadable($"The agent's response exceeds {MaxResponseBytes} bytes.");
         }
 
-        var answer = AgentAnswer.Read(Encoding.UTF8.GetString(bytes));
-        return response.IsSuccessStatusCode || answer.Error is { Code: < 0 }
-            ? answer
-            : AgentAnswer.Failed(
+        var agentResponse = A2aAgentResponse.Parse(Encoding.UTF8.GetString(bytes));
+        return response.IsSuccessStatusCode || agentResponse.Error is { Code: < 0 }
+            ? agentResponse
+            : A2aAgentResponse.Failed(
                 (int)response.StatusCode,
                 $"The server returned {(int)response.StatusCode} "
-                    + $"{response.ReasonPhrase}{(answer.Error is { IsReadable: true } error ? $": {error.Message}" : ".")}"
+                    + $"{response.ReasonPhrase}{(agentResponse.Error is { IsReadable: true } error ? $": {error.Message}" : ".")}"
             );
     }
 
-    private HttpRequestMessage RequestOf(string method, string legacyMethod, HttpMethod verb, string path, JsonObject parameters)
+    private HttpRequestMessage CreateRequest(string method, string legacyMethod, HttpMethod verb, string path, JsonObject parameters)
     {
         HttpRequestMessage request;
         if (agent.IsRest)
         {
             var url = new UriBuilder(agent.Url);
             url.Path = $"{url.Path.TrimEnd('/')}/{(agent.Tenant.Length > 0 ? Uri.EscapeDataString(agent.Tenant) + "/" : "")}{path}";
-            request = new HttpRequestMessage(verb, url.Uri) { Content = verb == HttpMethod.Get ? null : ContentOf(parameters, "application/a2a+json") };
+            request = new HttpRequestMessage(verb, url.Uri) { Content = verb == HttpMethod.Get ? null : CreateContent(parameters, "application/a2a+json") };
         }
         else
         {
@@ -122,7 +122,7 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
                 ["method"] = agent.IsLegacy ? legacyMethod : method,
                 ["params"] = parameters,
             };
-            request = new HttpRequestMessage(HttpMethod.Post, agent.Url) { Content = ContentOf(call, "application/json") };
+            request = new HttpRequestMessage(HttpMethod.Post, agent.Url) { Content = CreateContent(call, "application/json") };
         }
 
         request.Headers.Accept.ParseAdd("application/json");
@@ -137,13 +137,13 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         return request;
     }
 
-    private static StringContent ContentOf(JsonObject json, string type) => new(json.ToJsonString(), new MediaTypeHeaderValue(type, "utf-8"));
+    private static StringContent CreateContent(JsonObject json, string type) => new(json.ToJsonString(), new MediaTypeHeaderValue(type, "utf-8"));
 
-    private JsonObject MessageOf(JsonElement given)
+    private JsonObject CreateMessage(JsonElement arguments)
     {
-        var text = new JsonObject { ["text"] = given.TextOf("message") };
+        var text = new JsonObject { ["text"] = arguments.GetStringOrNull("message") };
         var parts = new JsonArray(text);
-        if (given.MemberOf("data") is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } data)
+        if (arguments.GetPropertyOrDefault("data") is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } data)
         {
             // A2A 0.3 accepts only objects as data.
             var isWrapped = agent.IsLegacy && data.ValueKind != JsonValueKind.Object;
@@ -163,7 +163,7 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         };
         foreach (var id in (string[])["contextId", "taskId"])
         {
-            if (given.TextOf(id) is { Length: > 0 } value)
+            if (arguments.GetStringOrNull(id) is { Length: > 0 } value)
             {
                 message[id] = value;
             }
@@ -183,14 +183,14 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
 
     private sealed class LimitedStream(Stream inner) : CountedStream(inner)
     {
-        private long _left = TokenReader.MaxBody;
+        private long _remainingBytes = TokenReader.MaxBodyBytes;
 
         protected override void Count(ReadOnlySpan<byte> read)
         {
-            _left -= read.Length;
-            if (_left < 0)
+            _remainingBytes -= read.Length;
+            if (_remainingBytes < 0)
             {
-                throw new HttpRequestException($"The response stream exceeds {TokenReader.MaxBody} bytes.");
+                throw new HttpRequestException($"The response stream exceeds {TokenReader.MaxBodyBytes} bytes.");
             }
         }
     }

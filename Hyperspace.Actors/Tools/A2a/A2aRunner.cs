@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Tools.A2a;
 /// </summary>
 /// <param name="http">The HTTP clients for agents.</param>
 /// <param name="time">The time provider for delays between task polls.</param>
-internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
+internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolRunner
 {
     public const string TypeName = "a2a";
 
@@ -30,15 +30,15 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         """.ReplaceLineEndings("");
 
     // Ids must be unguessable: agents return a task's result to any client that has its id, and cannot distinguish this peer's callers.
-    private const int ShortestContext = 16;
-    private const int MostLostRequests = 5;
-    private static readonly TimeSpan FirstWait = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(2);
+    private const int MinIdLength = 16;
+    private const int MaxFailedPolls = 5;
+    private static readonly TimeSpan InitialPollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(2);
 
     public string Type => TypeName;
 
-    public Refusal? Accept(string configuration) => new(ErrorCodes.InvalidParams, "A2A agents cannot be registered directly. Use bridge.announceA2AAgent.");
+    public Refusal? Validate(string configuration) => new(ErrorCodes.InvalidParams, "A2A agents cannot be registered directly. Use bridge.announceA2AAgent.");
 
     public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
         new(
@@ -47,30 +47,30 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
                 : null
         );
 
-    public async Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
     {
         var agent = A2aConfiguration.Parse(configuration);
-        using var given = StrictJson.Parse(parameters);
-        if (given.RootElement.TextOf("taskId") is { Length: < ShortestContext })
+        using var arguments = StrictJson.Parse(parameters);
+        if (arguments.RootElement.GetStringOrNull("taskId") is { Length: < MinIdLength })
         {
-            return ToolRun.Failure(
+            return ToolRunResult.Failure(
                 ErrorCodes.InvalidParams,
-                $"Cannot reply to a task whose id is shorter than {ShortestContext} characters, because other callers could guess the id. "
+                $"Cannot reply to a task whose id is shorter than {MinIdLength} characters, because other callers could guess the id. "
                     + $"Send the whole request in one message."
             );
         }
 
-        if (given.RootElement.TextOf("contextId") is { Length: < ShortestContext } && given.RootElement.TextOf("taskId") is null)
+        if (arguments.RootElement.GetStringOrNull("contextId") is { Length: < MinIdLength } && arguments.RootElement.GetStringOrNull("taskId") is null)
         {
-            return ToolRun.Failure(
+            return ToolRunResult.Failure(
                 ErrorCodes.InvalidParams,
-                $"contextId must have at least {ShortestContext} characters so that it cannot be guessed. Use a random UUID."
+                $"contextId must have at least {MinIdLength} characters so that it cannot be guessed. Use a random UUID."
             );
         }
 
         try
         {
-            var run = AgentResults.ToRun(await AskAsync(agent, given.RootElement, cancellationToken).ConfigureAwait(false));
+            var run = A2aResultConverter.ToResult(await CallAgentAsync(agent, arguments.RootElement, cancellationToken).ConfigureAwait(false));
 
             // Servers echo rejected credentials, and some also echo accepted credentials.
             return run with
@@ -81,28 +81,28 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
                 Blocks = [.. run.Blocks.Select(b => new ContentBlock { Json = agent.Endpoint.Redact(b.Json), Data = b.Data })],
             };
         }
-        catch (Exception e) when (IsLost(e, cancellationToken))
+        catch (Exception e) when (IsTransportFailure(e, cancellationToken))
         {
-            return ToolRun.Failure(ErrorCodes.ToolFailed, $"The agent is unreachable: {e.Message}");
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent is unreachable: {e.Message}");
         }
     }
 
-    private async Task<AgentAnswer> AskAsync(A2aConfiguration agent, JsonElement given, CancellationToken cancellationToken)
+    private async Task<A2aAgentResponse> CallAgentAsync(A2aConfiguration agent, JsonElement arguments, CancellationToken cancellationToken)
     {
-        AgentAnswer? refused = null;
-        foreach (var way in agent.Interface!.Ways())
+        A2aAgentResponse? refused = null;
+        foreach (var variant in agent.Interface!.GetVariants())
         {
-            var client = new A2aClient(agent.IsForeign ? http.Public : http.Own, way, agent.Headers);
-            var task = new TaskOfCall();
+            var client = new A2aClient(agent.IsForeign ? http.PublicOnly : http.Unrestricted, variant, agent.Headers);
+            var task = new TaskTracker();
             try
             {
-                var answer = await ListenAsync(client, given, task, cancellationToken).ConfigureAwait(false);
-                if (answer.Error is not { IsNotUnderstood: true } || task.Id is not null)
+                var response = await SendAndStreamAsync(client, arguments, task, cancellationToken).ConfigureAwait(false);
+                if (response.Error is not { IsUnsupported: true } || task.Id is not null)
                 {
-                    return await WaitAsync(client, answer, task, cancellationToken).ConfigureAwait(false);
+                    return await PollUntilFinishedAsync(client, response, task, cancellationToken).ConfigureAwait(false);
                 }
 
-                refused ??= answer;
+                refused ??= response;
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested && task.Id is { } id)
             {
@@ -115,28 +115,28 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
     }
 
     /// <summary>Sends the message and reads any task updates that the agent streams.</summary>
-    private static async Task<AgentAnswer> ListenAsync(A2aClient client, JsonElement given, TaskOfCall task, CancellationToken cancellationToken)
+    private static async Task<A2aAgentResponse> SendAndStreamAsync(A2aClient client, JsonElement arguments, TaskTracker task, CancellationToken cancellationToken)
     {
-        var last = AgentAnswer.Unreadable("The agent returned an empty response.");
+        var last = A2aAgentResponse.Unreadable("The agent returned an empty response.");
         try
         {
-            await foreach (var answer in client.SendAsync(given, cancellationToken).ConfigureAwait(false))
+            await foreach (var response in client.SendAsync(arguments, cancellationToken).ConfigureAwait(false))
             {
-                if (answer.Error is not null && task.Id is not null)
+                if (response.Error is not null && task.Id is not null)
                 {
                     // Only the stream failed; the task may still be running.
                     break;
                 }
 
-                last = answer;
-                task.Id ??= answer.TaskId;
-                if (answer.IsAtRest)
+                last = response;
+                task.Id ??= response.TaskId;
+                if (response.IsFinal)
                 {
                     break;
                 }
             }
         }
-        catch (Exception e) when (task.Id is not null && IsLost(e, cancellationToken))
+        catch (Exception e) when (task.Id is not null && IsTransportFailure(e, cancellationToken))
         {
             // The task is still running, so fall back to polling.
         }
@@ -145,41 +145,41 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
     }
 
     /// <summary>Polls the task until it reaches a terminal or interrupted state and its complete content is available.</summary>
-    private async Task<AgentAnswer> WaitAsync(A2aClient client, AgentAnswer answer, TaskOfCall task, CancellationToken cancellationToken)
+    private async Task<A2aAgentResponse> PollUntilFinishedAsync(A2aClient client, A2aAgentResponse response, TaskTracker task, CancellationToken cancellationToken)
     {
-        var (wait, lost) = (FirstWait, 0);
-        while (!(answer.IsAtRest && answer.IsWhole))
+        var (wait, failedPolls) = (InitialPollInterval, 0);
+        while (!(response.IsFinal && response.IsComplete))
         {
             if (task.Id is null)
             {
-                return AgentAnswer.Unreadable("The agent's response contains neither a message nor a task.");
+                return A2aAgentResponse.Unreadable("The agent's response contains neither a message nor a task.");
             }
 
-            if (!answer.IsAtRest)
+            if (!response.IsFinal)
             {
                 await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
-                wait = wait * 1.3 < LongestWait ? wait * 1.3 : LongestWait;
+                wait = wait * 1.3 < MaxPollInterval ? wait * 1.3 : MaxPollInterval;
             }
 
             try
             {
-                var now = await client.GetTaskAsync(task.Id, cancellationToken).ConfigureAwait(false);
-                if (now.Error is not { IsPassing: true } || ++lost >= MostLostRequests)
+                var latest = await client.GetTaskAsync(task.Id, cancellationToken).ConfigureAwait(false);
+                if (latest.Error is not { IsTransient: true } || ++failedPolls >= MaxFailedPolls)
                 {
-                    (answer, lost) = (now, 0);
+                    (response, failedPolls) = (latest, 0);
                 }
             }
-            catch (Exception e) when (IsLost(e, cancellationToken) && ++lost < MostLostRequests)
+            catch (Exception e) when (IsTransportFailure(e, cancellationToken) && ++failedPolls < MaxFailedPolls)
             {
-                await Task.Delay(LongestWait, time, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(MaxPollInterval, time, cancellationToken).ConfigureAwait(false);
             }
         }
 
-        return answer;
+        return response;
     }
 
     /// <summary>Returns whether a request failed because of a network error or its own timeout, rather than cancellation by the caller.</summary>
-    private static bool IsLost(Exception e, CancellationToken cancellationToken) =>
+    private static bool IsTransportFailure(Exception e, CancellationToken cancellationToken) =>
         e is HttpRequestException or IOException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested);
 
     private static async Task CancelAsync(A2aClient client, string task)
@@ -195,7 +195,7 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         }
     }
 
-    private sealed class TaskOfCall
+    private sealed class TaskTracker
     {
         public string? Id { get; set; }
     }

@@ -15,7 +15,7 @@ internal sealed record AgentInterface(string Url, bool IsRest, bool IsLegacy, st
     /// Returns the interface that the card declares, followed by fallbacks for agents whose card is inaccurate. Try a fallback only if the agent rejected the
     /// request as unsupported, so that no work is done twice.
     /// </summary>
-    public IEnumerable<AgentInterface> Ways()
+    public IEnumerable<AgentInterface> GetVariants()
     {
         yield return this;
         if (Streams)

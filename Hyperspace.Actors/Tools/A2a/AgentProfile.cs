@@ -13,30 +13,30 @@ namespace Hyperspace.Actors.Tools.A2a;
 /// <param name="Description">The agent's description, followed by a list of its skills.</param>
 /// <param name="Tags">The discovery tags, most important first.</param>
 /// <param name="Interface">The interface to call, or null if this peer supports none of the card's interfaces.</param>
-/// <param name="Unusable">The reason that the agent cannot be called, or null if it is callable.</param>
-/// <param name="WantsCredentials">Whether the card declares security requirements.</param>
+/// <param name="UnusableReason">The reason that the agent cannot be called, or null if it is callable.</param>
+/// <param name="RequiresCredentials">Whether the card declares security requirements.</param>
 internal sealed partial record AgentProfile(
     string Name,
     string Description,
     IReadOnlyList<string> Tags,
     AgentInterface? Interface,
-    string? Unusable,
-    bool WantsCredentials
+    string? UnusableReason,
+    bool RequiresCredentials
 )
 {
     // Every agent gets the tag "a2a". Callable agents also get "agent", which marks a worker, and one "task.TYPE" tag per skill id.
-    private const string Announced = "a2a";
-    private const string Worker = "agent";
-    private const string WorkerOf = "task.";
+    private const string A2aTag = "a2a";
+    private const string WorkerTag = "agent";
+    private const string TaskTypeTagPrefix = "task.";
 
     // Leaves room for a numeric suffix.
-    private const int MaxName = ToolRules.MaxName - 8;
+    private const int MaxNameLength = ToolValidation.MaxNameLength - 8;
 
     // Cards are embedded in other messages, so the same depth limit applies.
     private static readonly JsonDocumentOptions Strict = new() { MaxDepth = UntrustedJson.MaxDepth, AllowDuplicateProperties = false };
 
     /// <summary>Parses an agent card. Returns the profile, or a refusal if the card is invalid.</summary>
-    public static (AgentProfile? Profile, Refusal? Refusal) Read(string json)
+    public static (AgentProfile? Profile, Refusal? Refusal) Parse(string json)
     {
         JsonDocument document;
         try
@@ -50,28 +50,28 @@ internal sealed partial record AgentProfile(
 
         using (document)
         {
-            return Read(document.RootElement);
+            return Parse(document.RootElement);
         }
     }
 
-    private static (AgentProfile? Profile, Refusal? Refusal) Read(JsonElement card)
+    private static (AgentProfile? Profile, Refusal? Refusal) Parse(JsonElement card)
     {
-        if (card.ValueKind != JsonValueKind.Object || card.TextOf("name") is not { } name || string.IsNullOrWhiteSpace(name))
+        if (card.ValueKind != JsonValueKind.Object || card.GetStringOrNull("name") is not { } name || string.IsNullOrWhiteSpace(name))
         {
             return Refused("expected a JSON object with a \"name\".");
         }
 
-        var skills = card.ItemsOf("skills").ToList();
-        var interfaces = InterfacesOf(card).ToList();
+        var skills = card.GetArrayOrEmpty("skills").ToList();
+        var interfaces = GetInterfaces(card).ToList();
         var usable = interfaces.Find(i => i.Usable is not null).Usable;
         return (
             new AgentProfile(
-                Cut(NoName().Replace(name, "-").Trim('-'), MaxName) is { Length: > 0 } plain ? plain : "agent",
-                Truncation.ToBytes(DescriptionOf(card, skills), ToolRules.MaxDescription),
+                Truncate(InvalidNameCharacters().Replace(name, "-").Trim('-'), MaxNameLength) is { Length: > 0 } plain ? plain : "agent",
+                Truncation.ToBytes(BuildDescription(card, skills), ToolValidation.MaxDescriptionBytes),
                 [
-                    Announced,
-                    .. usable is null ? [] : skills.Select(s => s.TextOf("id") ?? Word(s)).OfType<string>().Select(id => TagOf(WorkerOf + id)).Prepend(Worker),
-                    .. skills.SelectMany(TagsOf).Select(TagOf).Where(t => t.Length > 0),
+                    A2aTag,
+                    .. usable is null ? [] : skills.Select(s => s.GetStringOrNull("id") ?? AsString(s)).OfType<string>().Select(id => ToTag(TaskTypeTagPrefix + id)).Prepend(WorkerTag),
+                    .. skills.SelectMany(GetSkillTags).Select(ToTag).Where(t => t.Length > 0),
                 ],
                 usable,
                 usable is not null ? null
@@ -84,30 +84,30 @@ internal sealed partial record AgentProfile(
         );
     }
 
-    private static (AgentProfile?, Refusal?) Refused(string why) =>
-        (null, new Refusal(ErrorCodes.InvalidParams, $"Invalid 'agentCard': {why} Pass an A2A agent card or its http(s) URL."));
+    private static (AgentProfile?, Refusal?) Refused(string reason) =>
+        (null, new Refusal(ErrorCodes.InvalidParams, $"Invalid 'agentCard': {reason} Pass an A2A agent card or its http(s) URL."));
 
-    private static IEnumerable<(AgentInterface? Usable, string Name)> InterfacesOf(JsonElement card)
+    private static IEnumerable<(AgentInterface? Usable, string Name)> GetInterfaces(JsonElement card)
     {
-        var streams = card.TryGetProperty("capabilities", out var capabilities) && capabilities.FlagOf("streaming");
-        foreach (var i in card.ItemsOf("supportedInterfaces"))
+        var streams = card.TryGetProperty("capabilities", out var capabilities) && capabilities.GetBooleanOrFalse("streaming");
+        foreach (var i in card.GetArrayOrEmpty("supportedInterfaces"))
         {
-            yield return Of(i.TextOf("url"), i.TextOf("protocolBinding"), i.TextOf("protocolVersion") ?? "1.0", i.TextOf("tenant") ?? "");
+            yield return CreateInterface(i.GetStringOrNull("url"), i.GetStringOrNull("protocolBinding"), i.GetStringOrNull("protocolVersion") ?? "1.0", i.GetStringOrNull("tenant") ?? "");
         }
 
         // A2A 0.3 cards.
-        var version = card.TextOf("protocolVersion") ?? "0.3";
-        if (card.TextOf("url") is { Length: > 0 } url)
+        var version = card.GetStringOrNull("protocolVersion") ?? "0.3";
+        if (card.GetStringOrNull("url") is { Length: > 0 } url)
         {
-            yield return Of(url, card.TextOf("preferredTransport"), version, "");
+            yield return CreateInterface(url, card.GetStringOrNull("preferredTransport"), version, "");
         }
 
-        foreach (var i in card.ItemsOf("additionalInterfaces"))
+        foreach (var i in card.GetArrayOrEmpty("additionalInterfaces"))
         {
-            yield return Of(i.TextOf("url"), i.TextOf("transport"), version, "");
+            yield return CreateInterface(i.GetStringOrNull("url"), i.GetStringOrNull("transport"), version, "");
         }
 
-        (AgentInterface?, string) Of(string? url, string? binding, string version, string tenant)
+        (AgentInterface?, string) CreateInterface(string? url, string? binding, string version, string tenant)
         {
             var (isRest, isLegacy) = (binding?.ToUpperInvariant() == "HTTP+JSON", version.StartsWith("0.", StringComparison.Ordinal));
             var isUsable =
@@ -115,32 +115,32 @@ internal sealed partial record AgentProfile(
                 && Uri.TryCreate(url, UriKind.Absolute, out var uri)
                 && uri.Scheme is "http" or "https"
                 && url!.Length <= 2048;
-            return (isUsable ? new AgentInterface(url!, isRest, isLegacy, tenant, streams) : null, $"{binding} {version} at '{Cut(url ?? "", 100)}'");
+            return (isUsable ? new AgentInterface(url!, isRest, isLegacy, tenant, streams) : null, $"{binding} {version} at '{Truncate(url ?? "", 100)}'");
         }
     }
 
-    private static string DescriptionOf(JsonElement card, IReadOnlyCollection<JsonElement> skills)
+    private static string BuildDescription(JsonElement card, IReadOnlyCollection<JsonElement> skills)
     {
-        var lines = skills.Select(s => (Name: s.TextOf("name") ?? s.TextOf("id") ?? Word(s), Does: s.TextOf("description"))).Where(s => s.Name is not null);
-        var does = card.TextOf("description") is { Length: > 0 } said ? said : $"The agent {card.TextOf("name")}.";
-        return string.Join('\n', lines.Select(s => s.Does is null ? $"- {s.Name}" : $"- {s.Name}: {s.Does}").Prepend(does));
+        var lines = skills.Select(s => (Name: s.GetStringOrNull("name") ?? s.GetStringOrNull("id") ?? AsString(s), Does: s.GetStringOrNull("description"))).Where(s => s.Name is not null);
+        var summary = card.GetStringOrNull("description") is { Length: > 0 } cardDescription ? cardDescription : $"The agent {card.GetStringOrNull("name")}.";
+        return string.Join('\n', lines.Select(s => s.Does is null ? $"- {s.Name}" : $"- {s.Name}: {s.Does}").Prepend(summary));
     }
 
-    private static IEnumerable<string> TagsOf(JsonElement skill) =>
-        new[] { skill.TextOf("id"), Word(skill) }.Concat(skill.ItemsOf("tags").Select(Word)).OfType<string>();
+    private static IEnumerable<string> GetSkillTags(JsonElement skill) =>
+        new[] { skill.GetStringOrNull("id"), AsString(skill) }.Concat(skill.GetArrayOrEmpty("tags").Select(AsString)).OfType<string>();
 
     // Some cards list skills as plain strings.
-    private static string? Word(JsonElement element) => element.ValueKind == JsonValueKind.String ? element.GetString() : null;
+    private static string? AsString(JsonElement element) => element.ValueKind == JsonValueKind.String ? element.GetString() : null;
 
-    private static string TagOf(string text) => Cut(NoTag().Replace(text.ToLowerInvariant(), "-").Trim('-'), ToolRules.MaxCapability);
+    private static string ToTag(string text) => Truncate(InvalidTagCharacters().Replace(text.ToLowerInvariant(), "-").Trim('-'), ToolValidation.MaxCapabilityLength);
 
-    private static string Cut(string text, int length) => text.Length <= length ? text : text[..length];
+    private static string Truncate(string text, int length) => text.Length <= length ? text : text[..length];
 
-    private static bool HasAny(JsonElement card, string list) => card.ItemsOf(list).Any();
+    private static bool HasAny(JsonElement card, string list) => card.GetArrayOrEmpty(list).Any();
 
     [GeneratedRegex("[^A-Za-z0-9_.-]+")]
-    private static partial Regex NoName();
+    private static partial Regex InvalidNameCharacters();
 
     [GeneratedRegex("[^a-z0-9_.:-]+")]
-    private static partial Regex NoTag();
+    private static partial Regex InvalidTagCharacters();
 }

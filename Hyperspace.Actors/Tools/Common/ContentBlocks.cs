@@ -13,11 +13,11 @@ namespace Hyperspace.Actors.Tools.Common;
 /// <summary>Converts content blocks between MCP's JSON format and the wire format, which carries binary data as raw bytes.</summary>
 public static class ContentBlocks
 {
-    private const int MaxNamed = 300;
-    private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private const int MaxDescriptionLength = 300;
+    private static readonly JsonWriterOptions RelaxedWriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Converts a content block to MCP's JSON format.</summary>
-    /// <param name="block">A block returned by <see cref="Read"/> or <see cref="Clean"/>.</param>
+    /// <param name="block">A block returned by <see cref="Read"/> or <see cref="Sanitize"/>.</param>
     public static JsonObject ToJson(ContentBlock block)
     {
         var json = StrictJson.ParseNode(block.Json)!.AsObject();
@@ -49,7 +49,7 @@ public static class ContentBlocks
 
         var data = ByteString.Empty;
         var text = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(text, Readable))
+        using (var writer = new Utf8JsonWriter(text, RelaxedWriterOptions))
         {
             var isResource = block.TryGetProperty("resource", out var resource) && resource.ValueKind == JsonValueKind.Object;
             writer.WriteStartObject();
@@ -74,13 +74,13 @@ public static class ContentBlocks
             writer.WriteEndObject();
         }
 
-        return Clean(new ContentBlock { Json = Encoding.UTF8.GetString(text.WrittenSpan), Data = data });
+        return Sanitize(new ContentBlock { Json = Encoding.UTF8.GetString(text.WrittenSpan), Data = data });
     }
 
     /// <summary>
     /// Creates a content block from binary data. Data that is neither an image nor audio becomes a resource whose URI is its hash (RFC 6920).
     /// </summary>
-    internal static ContentBlock Of(byte[] data, string mimeType)
+    internal static ContentBlock FromBytes(byte[] data, string mimeType)
     {
         var type = mimeType[..Math.Max(0, mimeType.IndexOf('/', StringComparison.Ordinal))];
         var hash = System.Buffers.Text.Base64Url.EncodeToString(System.Security.Cryptography.SHA256.HashData(data));
@@ -95,7 +95,7 @@ public static class ContentBlocks
     }
 
     /// <summary>Sanitizes a block from another peer so that <see cref="ToJson"/> can convert it. Returns null if the block is invalid.</summary>
-    internal static ContentBlock? Clean(ContentBlock block)
+    internal static ContentBlock? Sanitize(ContentBlock block)
     {
         if (UntrustedJson.Sanitize(block.Json) is not { } json)
         {
@@ -103,31 +103,31 @@ public static class ContentBlocks
         }
 
         using var document = StrictJson.Parse(json);
-        return document.RootElement.TextOf("type") is not null ? new ContentBlock { Json = json, Data = block.Data } : null;
+        return document.RootElement.GetStringOrNull("type") is not null ? new ContentBlock { Json = json, Data = block.Data } : null;
     }
 
     /// <summary>Returns whether the block contains only text, in which case a result's plain text already includes its content.</summary>
     internal static bool IsPlainText(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);
-        return document.RootElement.TextOf("type") == "text" && document.RootElement.TextOf("text") is not null && document.RootElement.GetPropertyCount() == 2;
+        return document.RootElement.GetStringOrNull("type") == "text" && document.RootElement.GetStringOrNull("text") is not null && document.RootElement.GetPropertyCount() == 2;
     }
 
     /// <summary>Returns the text of a block or of its embedded resource, or null if there is no text.</summary>
-    internal static string? TextOf(ContentBlock block)
+    internal static string? GetText(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);
-        return document.RootElement.TextOf("text") ?? (document.RootElement.TryGetProperty("resource", out var resource) ? resource.TextOf("text") : null);
+        return document.RootElement.GetStringOrNull("text") ?? (document.RootElement.TryGetProperty("resource", out var resource) ? resource.GetStringOrNull("text") : null);
     }
 
     /// <summary>Returns a short description of a block for use in plain-text output.</summary>
-    internal static string Name(ContentBlock block)
+    internal static string Describe(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);
         var root = document.RootElement;
         var inner = root.TryGetProperty("resource", out var resource) ? resource : root;
-        var name = string.Join(' ', new[] { root.TextOf("type"), root.TextOf("name"), inner.TextOf("mimeType"), inner.TextOf("uri") }.OfType<string>());
-        return (name.Length <= MaxNamed ? name : string.Concat(name.AsSpan(0, MaxNamed), "…")) + (block.Data.IsEmpty ? "" : $", {block.Data.Length} bytes");
+        var name = string.Join(' ', new[] { root.GetStringOrNull("type"), root.GetStringOrNull("name"), inner.GetStringOrNull("mimeType"), inner.GetStringOrNull("uri") }.OfType<string>());
+        return (name.Length <= MaxDescriptionLength ? name : string.Concat(name.AsSpan(0, MaxDescriptionLength), "…")) + (block.Data.IsEmpty ? "" : $", {block.Data.Length} bytes");
     }
 
     private static void Copy(JsonProperty member, bool isBinary, Utf8JsonWriter writer, ref ByteString data)

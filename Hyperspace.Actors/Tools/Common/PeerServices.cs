@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Common;
 
 /// <summary>The services required to serve a tool call. Every process of a peer has them.</summary>
-internal record Provider(PeerIdentity Identity, PeerOptions Options, HybridClock Clock, TimeProvider Time);
+internal record ProviderServices(PeerIdentity Identity, PeerOptions Options, HybridClock Clock, TimeProvider Time);
 
 /// <summary>The peer services that the tool actors depend on.</summary>
 internal sealed record PeerServices(
@@ -20,4 +20,4 @@ internal sealed record PeerServices(
     HybridClock Clock,
     TimeProvider Time,
     ITrust Trust
-) : Provider(Identity, Options, Clock, Time);
+) : ProviderServices(Identity, Options, Clock, Time);

@@ -4,7 +4,7 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>A cached capability record, with the time it was received and the discovery tier that first found it.</summary>
-internal sealed record CachedCapabilities(PeerCapabilities Record, string Tier, DateTimeOffset ReceivedAt, long Used);
+internal sealed record CachedCapabilities(PeerCapabilities Record, string Tier, DateTimeOffset ReceivedAt, long LastUsed);
 
 /// <summary>
 /// An immutable LRU cache of other peers' capability records. A higher sequence number replaces a lower one. When the cache is full, the least recently used
@@ -15,7 +15,7 @@ internal sealed record CapabilityCache(int Capacity)
     private ImmutableDictionary<PeerId, CachedCapabilities> _peers = ImmutableDictionary<PeerId, CachedCapabilities>.Empty;
 
     // Identities are free to create, so eviction must not require a full scan.
-    private ImmutableSortedDictionary<long, PeerId> _byUse = ImmutableSortedDictionary<long, PeerId>.Empty;
+    private ImmutableSortedDictionary<long, PeerId> _byLastUse = ImmutableSortedDictionary<long, PeerId>.Empty;
     private long _clock;
 
     /// <summary>The number of cached peers.</summary>
@@ -30,7 +30,7 @@ internal sealed record CapabilityCache(int Capacity)
     /// <summary>
     /// Returns a cache that includes a verified record. A lower sequence number is ignored, and an equal one only refreshes the receive time.
     /// </summary>
-    public CapabilityCache Offer(PeerCapabilities record, string tier, DateTimeOffset now)
+    public CapabilityCache AddOrUpdate(PeerCapabilities record, string tier, DateTimeOffset now)
     {
         var known = Find(record.Peer);
         if (known is not null && record.Sequence < known.Record.Sequence)
@@ -38,40 +38,40 @@ internal sealed record CapabilityCache(int Capacity)
             return this;
         }
 
-        var cache = known is null && Count >= Capacity ? Forget(_byUse.First().Value) : this;
-        return cache.Used(new CachedCapabilities(record, known?.Tier ?? tier, now, _clock + 1), known);
+        var cache = known is null && Count >= Capacity ? Remove(_byLastUse.First().Value) : this;
+        return cache.MarkUsed(new CachedCapabilities(record, known?.Tier ?? tier, now, _clock + 1), known);
     }
 
     /// <summary>Returns a cache in which the peer is marked as most recently used.</summary>
-    public CapabilityCache Touch(PeerId peer) => Find(peer) is { } known ? Used(known with { Used = _clock + 1 }, known) : this;
+    public CapabilityCache Touch(PeerId peer) => Find(peer) is { } known ? MarkUsed(known with { LastUsed = _clock + 1 }, known) : this;
 
     /// <summary>Returns a cache without the peer's record. Used when the record turns out to be wrong.</summary>
-    public CapabilityCache Forget(PeerId peer) =>
-        Find(peer) is { } known ? this with { _peers = _peers.Remove(peer), _byUse = _byUse.Remove(known.Used) } : this;
+    public CapabilityCache Remove(PeerId peer) =>
+        Find(peer) is { } known ? this with { _peers = _peers.Remove(peer), _byLastUse = _byLastUse.Remove(known.LastUsed) } : this;
 
     /// <summary>Returns a cache without the records that have not been refreshed since <paramref name="oldest"/>.</summary>
     public CapabilityCache Expire(DateTimeOffset oldest) =>
-        _peers.Where(p => p.Value.ReceivedAt < oldest).Select(p => p.Key).Aggregate(this, (cache, peer) => cache.Forget(peer));
+        _peers.Where(p => p.Value.ReceivedAt < oldest).Select(p => p.Key).Aggregate(this, (cache, peer) => cache.Remove(peer));
 
-    private CapabilityCache Used(CachedCapabilities now, CachedCapabilities? before) =>
+    private CapabilityCache MarkUsed(CachedCapabilities now, CachedCapabilities? before) =>
         this with
         {
             _peers = _peers.SetItem(now.Record.Peer, now),
-            _byUse = (before is null ? _byUse : _byUse.Remove(before.Used)).Add(now.Used, now.Record.Peer),
-            _clock = now.Used,
+            _byLastUse = (before is null ? _byLastUse : _byLastUse.Remove(before.LastUsed)).Add(now.LastUsed, now.Record.Peer),
+            _clock = now.LastUsed,
         };
 }
 
 /// <summary>
-/// The thread-safe capability cache that a peer's components share. Signals waiters whenever a record arrives, and invokes <paramref name="heard"/> for each
+/// The thread-safe capability cache that a peer's components share. Signals waiters whenever a record arrives, and invokes <paramref name="onNewRecord"/> for each
 /// record that is newer than the cached record.
 /// </summary>
-internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities>? heard = null)
+internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities>? onNewRecord = null)
 {
     private const int Capacity = 4096;
     private readonly Lock _gate = new();
     private CapabilityCache _cache = new(Capacity);
-    private TaskCompletionSource _news = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource _nextChange = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>A snapshot of the cache without expired records.</summary>
     public CapabilityCache Current
@@ -92,15 +92,15 @@ internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities
         {
             lock (_gate)
             {
-                return _news.Task;
+                return _nextChange.Task;
             }
         }
     }
 
     /// <summary>Stores a verified record.</summary>
-    public void Offer(PeerCapabilities record, string tier)
+    public void AddOrUpdate(PeerCapabilities record, string tier)
     {
-        TaskCompletionSource news;
+        TaskCompletionSource changeSignal;
         bool isNew;
         lock (_gate)
         {
@@ -109,29 +109,29 @@ internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities
 
             // Reuse the cached peer id, which has already computed its base58 string.
             record = known is null ? record : record with { Peer = known.Peer };
-            _cache = _cache.Offer(record, tier, time.GetUtcNow());
-            (news, _news) = (_news, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            _cache = _cache.AddOrUpdate(record, tier, time.GetUtcNow());
+            (changeSignal, _nextChange) = (_nextChange, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         }
 
         if (isNew)
         {
-            heard?.Invoke(record);
+            onNewRecord?.Invoke(record);
         }
 
-        news.SetResult();
+        changeSignal.SetResult();
     }
 
     /// <summary>Removes a record that turned out to be wrong, so that the next lookup fetches a new record.</summary>
-    public void Forget(PeerId peer)
+    public void Remove(PeerId peer)
     {
         lock (_gate)
         {
-            _cache = _cache.Forget(peer);
+            _cache = _cache.Remove(peer);
         }
     }
 
     /// <summary>Returns a peer's record and marks it as recently used, or returns null if it is not cached.</summary>
-    public CachedCapabilities? Use(PeerId peer)
+    public CachedCapabilities? GetAndTouch(PeerId peer)
     {
         lock (_gate)
         {

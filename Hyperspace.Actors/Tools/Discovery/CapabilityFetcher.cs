@@ -13,39 +13,39 @@ namespace Hyperspace.Actors.Tools.Discovery;
 internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store)
 {
     private static readonly TimeSpan DirectTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan LongestFetch = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan FetchTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxCacheAge = TimeSpan.FromSeconds(30);
 
-    private readonly ConcurrentDictionary<PeerId, Lazy<Task<PeerCapabilities?>>> _underway = new();
+    private readonly ConcurrentDictionary<PeerId, Lazy<Task<PeerCapabilities?>>> _inFlight = new();
 
     /// <summary>Returns a peer's record from the cache if it is fresh, and fetches it otherwise. Returns null if no record is found in time.</summary>
     /// <param name="provider">The peer whose record to get.</param>
     /// <param name="tier">The discovery tier to record as the source.</param>
     /// <param name="cancellationToken">Cancels the wait. The fetch continues, because other callers may share it.</param>
     public Task<PeerCapabilities?> GetAsync(PeerId provider, string tier, CancellationToken cancellationToken) =>
-        FreshOf(provider) is { } known
+        FindFresh(provider) is { } known
             ? Task.FromResult<PeerCapabilities?>(known)
-            : _underway.GetOrAdd(provider, _ => new(() => FetchAsync(provider, tier))).Value.WaitAsync(cancellationToken);
+            : _inFlight.GetOrAdd(provider, _ => new(() => FetchAsync(provider, tier))).Value.WaitAsync(cancellationToken);
 
-    private PeerCapabilities? FreshOf(PeerId provider) =>
-        store.Use(provider) is { } known && peer.Time.GetUtcNow() - known.ReceivedAt < Fresh ? known.Record : null;
+    private PeerCapabilities? FindFresh(PeerId provider) =>
+        store.GetAndTouch(provider) is { } known && peer.Time.GetUtcNow() - known.ReceivedAt < MaxCacheAge ? known.Record : null;
 
     private async Task<PeerCapabilities?> FetchAsync(PeerId provider, string tier)
     {
-        using var limit = new CancellationTokenSource(LongestFetch, peer.Time);
+        using var limit = new CancellationTokenSource(FetchTimeout, peer.Time);
         try
         {
             // Another fetch may have completed since the caller checked the cache.
-            if (FreshOf(provider) is { } known)
+            if (FindFresh(provider) is { } known)
             {
                 return known;
             }
 
-            var record = await AskPeerAsync(provider, limit.Token).ConfigureAwait(false) ?? await AskRoutingAsync(provider, limit.Token).ConfigureAwait(false);
+            var record = await FetchFromPeerAsync(provider, limit.Token).ConfigureAwait(false) ?? await FetchFromDhtAsync(provider, limit.Token).ConfigureAwait(false);
             if (record is not null)
             {
                 peer.Switch.AddAddresses(provider, record.Addresses);
-                store.Offer(record, tier);
+                store.AddOrUpdate(record, tier);
             }
 
             return record;
@@ -56,11 +56,11 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
         }
         finally
         {
-            _underway.TryRemove(provider, out _);
+            _inFlight.TryRemove(provider, out _);
         }
     }
 
-    private async Task<PeerCapabilities?> AskPeerAsync(PeerId provider, CancellationToken cancellationToken)
+    private async Task<PeerCapabilities?> FetchFromPeerAsync(PeerId provider, CancellationToken cancellationToken)
     {
         try
         {
@@ -77,9 +77,9 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
         }
     }
 
-    private async Task<PeerCapabilities?> AskRoutingAsync(PeerId provider, CancellationToken cancellationToken)
+    private async Task<PeerCapabilities?> FetchFromDhtAsync(PeerId provider, CancellationToken cancellationToken)
     {
-        var value = await peer.Routing.GetValueAsync(CapabilityRecords.KeyOf(provider), cancellationToken).ConfigureAwait(false);
+        var value = await peer.Routing.GetValueAsync(CapabilityRecords.GetDhtKey(provider), cancellationToken).ConfigureAwait(false);
         return value is { } bytes ? Open(provider, bytes) : null;
     }
 

@@ -108,11 +108,11 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 
         _routing = true;
         var record = _own.Current().Bytes;
-        var tags = CapabilityRecords.TagsOf(_own.Offered());
+        var tags = CapabilityRecords.GetTags(_own.Offered());
         foreach (var gone in _provided.Except(tags).ToList())
         {
             _provided.Remove(gone);
-            _peer.Routing.Unprovide(CapabilityRecords.ProviderKey(gone));
+            _peer.Routing.Unprovide(CapabilityRecords.GetProviderKey(gone));
         }
 
         RouteAsync(record, tags, _stopping.Token).PipeTo(Self, success: took => new Routed(tags, took, null), failure: e => new Routed(tags, 0, e));
@@ -120,10 +120,10 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 
     private async Task<int> RouteAsync(ReadOnlyMemory<byte> record, IReadOnlyList<string> tags, CancellationToken cancellationToken)
     {
-        var took = await _peer.Routing.PutValueAsync(CapabilityRecords.KeyOf(_peer.Identity.PeerId), record, cancellationToken).ConfigureAwait(false);
+        var took = await _peer.Routing.PutValueAsync(CapabilityRecords.GetDhtKey(_peer.Identity.PeerId), record, cancellationToken).ConfigureAwait(false);
         foreach (var tag in tags)
         {
-            await _peer.Routing.ProvideAsync(CapabilityRecords.ProviderKey(tag), cancellationToken).ConfigureAwait(false);
+            await _peer.Routing.ProvideAsync(CapabilityRecords.GetProviderKey(tag), cancellationToken).ConfigureAwait(false);
         }
 
         return took;

@@ -20,7 +20,7 @@ public sealed class CapabilityRecordValidator(TimeProvider time) : IRecordValida
 
     /// <inheritdoc/>
     public bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        CapabilityRecords.PeerOf(key) is { } peer
+        CapabilityRecords.ParseDhtKey(key) is { } peer
         && value.Length <= CapabilityRecords.MaxBytes
         && CapabilityRecords.Open(value.ToArray(), time.GetUtcNow(), out _) is { } record
         && record.Peer == peer;
@@ -59,9 +59,9 @@ internal static class CapabilityGossip
     /// <summary>
     /// Accepts a capability record on the parent topic or its author's topic, and a capability query on the parent topic. Rejects all other messages.
     /// </summary>
-    public static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReceivedCapabilities? heard)
+    public static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReceivedCapabilities? received)
     {
-        heard = SignedEnvelope.Open(data, now, out _) switch
+        received = SignedEnvelope.Open(data, now, out _) switch
         {
             { Type: EnvelopeTypes.Capabilities } envelope
                 when (topic == Topics.Capabilities || topic == Topics.CapabilitiesFor(envelope.Author.ToString()))
@@ -71,14 +71,14 @@ internal static class CapabilityGossip
                 new ReceivedCapabilities(envelope, null, query),
             _ => null,
         };
-        return heard is null ? Validation.Reject : Validation.Accept;
+        return received is null ? Validation.Reject : Validation.Accept;
     }
 }
 
 /// <summary>Signs and parses capability queries.</summary>
 internal static class CapabilityQueries
 {
-    private const int MaxQuery = 1024;
+    private const int MaxQueryLength = 1024;
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
     /// <summary>Creates a signed envelope for a query.</summary>
@@ -88,8 +88,8 @@ internal static class CapabilityQueries
             EnvelopeTypes.CapabilityQuery,
             new CapabilityQuery
             {
-                Query = query.Length <= MaxQuery ? query : query[..MaxQuery],
-                Capabilities = { capabilities.Take(ToolRules.MaxCapabilities) },
+                Query = query.Length <= MaxQueryLength ? query : query[..MaxQueryLength],
+                Capabilities = { capabilities.Take(ToolValidation.MaxCapabilities) },
             }.ToByteArray(),
             time,
             Lifetime
@@ -101,7 +101,7 @@ internal static class CapabilityQueries
         try
         {
             var query = CapabilityQuery.Parser.ParseFrom(envelope.Payload.Span);
-            return query.Query.Length <= MaxQuery && query.Capabilities.Count <= ToolRules.MaxCapabilities && query.Capabilities.All(ToolRules.IsCapability)
+            return query.Query.Length <= MaxQueryLength && query.Capabilities.Count <= ToolValidation.MaxCapabilities && query.Capabilities.All(ToolValidation.IsValidCapability)
                 ? query
                 : null;
         }

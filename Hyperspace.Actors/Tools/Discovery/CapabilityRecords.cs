@@ -53,27 +53,27 @@ internal static class CapabilityRecords
     private const string KeyPrefix = "/hyperspace/peer/";
 
     /// <summary>Returns the DHT key of a peer's record.</summary>
-    public static byte[] KeyOf(PeerId peer) => Encoding.UTF8.GetBytes(KeyPrefix + peer);
+    public static byte[] GetDhtKey(PeerId peer) => Encoding.UTF8.GetBytes(KeyPrefix + peer);
 
     /// <summary>Returns the peer id in a DHT key, or null if the key is not a capability record key.</summary>
-    public static PeerId? PeerOf(ReadOnlySpan<byte> key)
+    public static PeerId? ParseDhtKey(ReadOnlySpan<byte> key)
     {
         var text = key.Length <= 256 ? Encoding.UTF8.GetString(key) : "";
         return text.StartsWith(KeyPrefix, StringComparison.Ordinal) && PeerId.TryParse(text[KeyPrefix.Length..], out var peer) ? peer : null;
     }
 
     /// <summary>Returns the DHT multihash for the providers of a capability tag or tool name.</summary>
-    public static byte[] ProviderKey(string tag) => [0x12, 0x20, .. SHA256.HashData(Encoding.UTF8.GetBytes("hyperspace/cap/" + tag))];
+    public static byte[] GetProviderKey(string tag) => [0x12, 0x20, .. SHA256.HashData(Encoding.UTF8.GetBytes("hyperspace/cap/" + tag))];
 
     /// <summary>Returns the tags to announce for a set of tools: their capabilities, their names, and their names without the bridge prefix.</summary>
-    public static IReadOnlyList<string> TagsOf(IEnumerable<ToolDefinition> tools, int most = 512) =>
+    public static IReadOnlyList<string> GetTags(IEnumerable<ToolDefinition> tools, int maxCount = 512) =>
         [
             .. tools
                 .SelectMany(t => t.Capabilities.Append(t.Name.ToLowerInvariant()).Append(t.Name[(t.Name.LastIndexOf('.') + 1)..].ToLowerInvariant()))
                 .Where(t => t.Length > 0)
                 .Distinct(StringComparer.Ordinal)
                 .Order(StringComparer.Ordinal)
-                .Take(most),
+                .Take(maxCount),
         ];
 
     /// <summary>
@@ -108,7 +108,7 @@ internal static class CapabilityRecords
                 }),
             },
             Binding = identity.Binding,
-            Payment = TermsOf(identity, options),
+            Payment = GetPaymentTerms(identity, options),
             AgentVersion = options.AgentVersion,
         };
         foreach (var longest in record.Tools.Where(t => t.AgentCard is not null).OrderByDescending(t => t.AgentCard.Json.Length).ToList())
@@ -150,7 +150,7 @@ internal static class CapabilityRecords
     }
 
     /// <summary>Returns this peer's payment terms.</summary>
-    public static PaymentTerms TermsOf(PeerIdentity identity, PeerOptions options) => MutualCredit.GetTerms(identity, options);
+    public static PaymentTerms GetPaymentTerms(PeerIdentity identity, PeerOptions options) => MutualCredit.GetTerms(identity, options);
 
     /// <summary>Creates a signed envelope for a record.</summary>
     public static SignedEnvelope Seal(PeerIdentity identity, CapabilityRecord record, HybridTime time) =>
@@ -173,7 +173,7 @@ internal static class CapabilityRecords
         try
         {
             var record = CapabilityRecord.Parser.ParseFrom(envelope.Payload.Span);
-            if (record.Tools.Count > ToolLimits.Tools || record.Others.Count > ToolLimits.Tools || record.Addresses.Count > MaxAddresses)
+            if (record.Tools.Count > ToolLimits.MaxTools || record.Others.Count > ToolLimits.MaxTools || record.Addresses.Count > MaxAddresses)
             {
                 reason = "the record has too many tools, skills, agents or addresses";
                 return null;
@@ -184,7 +184,7 @@ internal static class CapabilityRecords
                 envelope.Author,
                 record.Sequence,
                 tools,
-                [.. record.Addresses.Select(Address).OfType<Multiaddr>()],
+                [.. record.Addresses.Select(ParseAddress).OfType<Multiaddr>()],
                 record.Payment,
                 record.Binding,
                 envelope.Bytes
@@ -193,7 +193,7 @@ internal static class CapabilityRecords
                 Described =
                 [
                     .. record
-                        .Others.Select(o => ToolRules.Normalise(new DescribedCapability(o.Type, o.Name, o.Description, [.. o.Tags])).Capability)
+                        .Others.Select(o => ToolValidation.Normalize(new DescribedCapability(o.Type, o.Name, o.Description, [.. o.Tags])).Capability)
                         .OfType<DescribedCapability>()
                         .DistinctBy(d => d.Path),
                 ],
@@ -206,5 +206,5 @@ internal static class CapabilityRecords
         }
     }
 
-    private static Multiaddr? Address(string text) => Multiaddr.TryParse(text, out var address) ? address : null;
+    private static Multiaddr? ParseAddress(string text) => Multiaddr.TryParse(text, out var address) ? address : null;
 }

@@ -12,37 +12,37 @@ namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
 /// Handles <see cref="ToolCommands.Discover"/>, caches gossiped capability records, and triggers the publisher when a gossiped query matches this peer's tools.
-/// Runs at most <see cref="MaxAtOnce"/> discoveries concurrently.
+/// Runs at most <see cref="MaxConcurrentDiscoveries"/> discoveries concurrently.
 /// </summary>
 internal sealed class DiscoveryActor : HandlerActor
 {
-    private const int MaxAtOnce = 64;
-    private const int RememberedQueries = 1024;
+    private const int MaxConcurrentDiscoveries = 64;
+    private const int MaxSeenQueries = 1024;
     private readonly ToolDiscovery _discovery;
-    private readonly OwnRecord _own;
+    private readonly OwnRecord _localRecord;
     private readonly PeerServices _peer;
     private readonly CapabilityStore _store;
-    private readonly IShownPrices _prices;
+    private readonly IPriceQuotes _prices;
     private readonly IActorRef? _publisher;
     private readonly IActorRef _gossip;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Queue<string> _answered = new();
-    private readonly HashSet<string> _answeredIds = new(StringComparer.Ordinal);
+    private readonly Queue<string> _seenQueryOrder = new();
+    private readonly HashSet<string> _seenQueryIds = new(StringComparer.Ordinal);
     private int _running;
 
     /// <summary>Creates the actor. The publisher is null on a light peer.</summary>
     public DiscoveryActor(
         ToolDiscovery discovery,
-        OwnRecord own,
+        OwnRecord localRecord,
         PeerServices peer,
         CapabilityStore store,
-        IShownPrices prices,
+        IPriceQuotes prices,
         IActorRef? publisher,
         IActorRef gossip
     )
     {
         _discovery = discovery;
-        _own = own;
+        _localRecord = localRecord;
         _peer = peer;
         _store = store;
         _prices = prices;
@@ -52,7 +52,7 @@ internal sealed class DiscoveryActor : HandlerActor
         Receive<Finished>(finished =>
         {
             _running--;
-            finished.ReplyTo.Tell(finished.Answer);
+            finished.ReplyTo.Tell(finished.Response);
         });
         Receive<GossipReceived>(OnGossip);
         Receive<GossipSubscribed>(_ => { });
@@ -69,9 +69,9 @@ internal sealed class DiscoveryActor : HandlerActor
 
     private void Discover(ToolCommands.Discover command)
     {
-        if (_running >= MaxAtOnce)
+        if (_running >= MaxConcurrentDiscoveries)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent discoveries; the maximum is {MaxAtOnce}. Try again when a discovery has finished."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent discoveries; the maximum is {MaxConcurrentDiscoveries}. Try again when a discovery has finished."));
             return;
         }
 
@@ -80,60 +80,60 @@ internal sealed class DiscoveryActor : HandlerActor
         RunAsync(command)
             .PipeTo(
                 Self,
-                success: answer => new Finished(replyTo, answer),
+                success: response => new Finished(replyTo, response),
                 failure: e => new Finished(replyTo, new Refusal(ErrorCodes.Internal, $"Tool discovery failed: {e.Message}"))
             );
     }
 
     private async Task<object> RunAsync(ToolCommands.Discover command)
     {
-        var answer = await _discovery.RunAsync(command, _stopping.Token).ConfigureAwait(false);
-        if (answer is DiscoveryResult { Tools.Count: > 0 } result)
+        var response = await _discovery.RunAsync(command, _stopping.Token).ConfigureAwait(false);
+        if (response is DiscoveryResult { Tools.Count: > 0 } result)
         {
             _prices.Put(result.Tools.Select(tool => (tool.Id, ToolPrice.From(tool.Definition))));
         }
 
-        return answer;
+        return response;
     }
 
     private void OnGossip(GossipReceived message)
     {
-        if (CapabilityGossip.Topic.GetRecord(message, _peer.Time.GetUtcNow()) is not { } heard || heard.Envelope.Author == _peer.Identity.PeerId)
+        if (CapabilityGossip.Topic.GetRecord(message, _peer.Time.GetUtcNow()) is not { } received || received.Envelope.Author == _peer.Identity.PeerId)
         {
             return;
         }
 
-        if (heard.Record is { } record)
+        if (received.Record is { } record)
         {
             _peer.Switch.AddAddresses(record.Peer, record.Addresses);
-            _store.Offer(record, Tiers.Gossip);
+            _store.AddOrUpdate(record, DiscoveryTiers.Gossip);
         }
-        else if (heard.Query is { } query && IsNew(heard.Envelope.Id) && Fits(query))
+        else if (received.Query is { } query && TryMarkSeen(received.Envelope.Id) && MatchesLocalTools(query))
         {
             _publisher?.Tell(new PublisherCommands.Answer());
         }
     }
 
-    private bool Fits(CapabilityQuery query) =>
+    private bool MatchesLocalTools(CapabilityQuery query) =>
         new ToolRanking(query.Query, query.Capabilities)
-            .Rank([.. _own.Offered().Select(t => new DiscoveredTool(new(t.Name), t, "", 0, 0, Tiers.Registry))])
+            .Rank([.. _localRecord.Offered().Select(t => new DiscoveredTool(new(t.Name), t, "", 0, 0, DiscoveryTiers.Registry))])
             .Count > 0;
 
-    private bool IsNew(string id)
+    private bool TryMarkSeen(string id)
     {
-        if (!_answeredIds.Add(id))
+        if (!_seenQueryIds.Add(id))
         {
             return false;
         }
 
-        _answered.Enqueue(id);
-        if (_answered.Count > RememberedQueries)
+        _seenQueryOrder.Enqueue(id);
+        if (_seenQueryOrder.Count > MaxSeenQueries)
         {
-            _answeredIds.Remove(_answered.Dequeue());
+            _seenQueryIds.Remove(_seenQueryOrder.Dequeue());
         }
 
         return true;
     }
 
-    private sealed record Finished(IActorRef ReplyTo, object Answer);
+    private sealed record Finished(IActorRef ReplyTo, object Response);
 }

@@ -9,7 +9,7 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>The names of the discovery tiers, in the order in which they are queried.</summary>
-internal static class Tiers
+internal static class DiscoveryTiers
 {
     public const string Registry = "registry";
     public const string Dht = "dht";
@@ -39,13 +39,13 @@ internal sealed class DiscoveryPlan
     }
 
     // A good match has the exact name, an exact tag, or half the weight of the query's most distinctive words.
-    private const double FitsWell = 0.5;
+    private const double GoodMatchScore = 0.5;
 
     /// <summary>Whether the request has neither query words nor capabilities, and therefore matches every known tool.</summary>
-    public bool AsksForAll => ToolRanking.WordsOf(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
+    public bool MatchesAll => ToolRanking.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
 
     /// <summary>Whether the tiers queried so far returned enough good matches. Weak matches do not count, because a later tier may have better tools.</summary>
-    public bool IsSatisfied => Ranked().Count(tool => AsksForAll || tool.Score >= FitsWell) >= _command.Limit;
+    public bool IsSatisfied => GetEligibleMatches().Count(tool => MatchesAll || tool.Score >= GoodMatchScore) >= _command.Limit;
 
     /// <summary>Validates a discovery command and returns a plan or a refusal.</summary>
     /// <param name="command">The discovery command.</param>
@@ -54,7 +54,7 @@ internal sealed class DiscoveryPlan
     /// Returns whether there is evidence against a provider; see <see cref="ITrust.HasNegativeEvidence"/>. Providers without such evidence pass any minimum
     /// reputation. If null, only unknown providers are exempt.
     /// </param>
-    public static (DiscoveryPlan? Plan, Refusal? Refusal) Of(
+    public static (DiscoveryPlan? Plan, Refusal? Refusal) Create(
         ToolCommands.Discover command,
         Func<string, double> reputationOf,
         Func<string, bool>? hasNegativeEvidence = null
@@ -65,13 +65,13 @@ internal sealed class DiscoveryPlan
             { Query.Length: > 1024 } => Refused("query must not exceed 1024 characters."),
             { MinReputation: < 0 or > 1 or double.NaN } => Refused("minReputation must be between 0 and 1."),
             { MinScore: < 0 or > 1 or double.NaN } => Refused("minScore must be between 0 and 1."),
-            { Capabilities.Count: > ToolRules.MaxCapabilities } => Refused($"capabilities[] must not have more than {ToolRules.MaxCapabilities} tags."),
+            { Capabilities.Count: > ToolValidation.MaxCapabilities } => Refused($"capabilities[] must not have more than {ToolValidation.MaxCapabilities} tags."),
             _ when command.Timeout <= TimeSpan.Zero || command.Timeout > TimeSpan.FromMinutes(1) => Refused("timeoutMs must be between 1 and 60000."),
             _ => (
                 new DiscoveryPlan(
                     command with
                     {
-                        Capabilities = [.. command.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Where(ToolRules.IsCapability)],
+                        Capabilities = [.. command.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Where(ToolValidation.IsValidCapability)],
                     },
                     reputationOf,
                     hasNegativeEvidence
@@ -83,15 +83,15 @@ internal sealed class DiscoveryPlan
     /// <summary>
     /// Returns the tags to look up in the DHT: the requested capabilities and the query's words, both whole (as possible tool names) and split at hyphens.
     /// </summary>
-    public IReadOnlyList<string> RoutingTags()
+    public IReadOnlyList<string> GetRoutingTags()
     {
         var query = (_command.Query ?? "").ToLowerInvariant();
         var pieces = query.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         return
         [
             .. _command
-                .Capabilities.Concat(pieces.Where(p => p.Length <= ToolRules.MaxName))
-                .Concat(ToolRanking.WordsOf(query))
+                .Capabilities.Concat(pieces.Where(p => p.Length <= ToolValidation.MaxNameLength))
+                .Concat(ToolRanking.GetWords(query))
                 .Distinct(StringComparer.Ordinal)
                 .Take(MaxKeys),
         ];
@@ -103,38 +103,38 @@ internal sealed class DiscoveryPlan
         var (peerId, reputation) = (provider.ToString(), _reputationOf(provider.ToString()));
         foreach (var tool in tools)
         {
-            var id = ToolRules.IdOf(provider, tool.Name);
+            var id = ToolValidation.CreateId(provider, tool.Name);
             _found.TryAdd(id, new DiscoveredTool(id, tool, peerId, reputation, 0, tier));
         }
     }
 
     /// <summary>The query for the matrix to score, or null if the query has no words.</summary>
-    public string? Query => ToolRanking.WordsOf(_command.Query).Count > 0 ? _command.Query : null;
+    public string? Query => ToolRanking.GetWords(_command.Query).Count > 0 ? _command.Query : null;
 
     /// <summary>The number of tools found, including tools that do not match.</summary>
-    public int Found => _found.Count;
+    public int FoundCount => _found.Count;
 
     /// <summary>Returns the best matches, up to the requested limit.</summary>
     /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
-    public IReadOnlyList<DiscoveredTool> Best(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null) => [.. Ranked(matrix).Take(_command.Limit)];
+    public IReadOnlyList<DiscoveredTool> GetBestMatches(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null) => [.. GetEligibleMatches(matrix).Take(_command.Limit)];
 
-    /// <summary>Explains why <see cref="Best"/> returned no tools.</summary>
+    /// <summary>Explains why <see cref="GetBestMatches"/> returned no tools.</summary>
     /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
-    /// <param name="isAlone">Whether this peer has no connected peers.</param>
-    public string WhyEmpty(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix, bool isAlone) =>
-        EmptyAnswer.Why(_command, Found, Fitting(matrix, _command.MinScore), Fitting(matrix, least: 0).FirstOrDefault(), isAlone, IsTrusted);
+    /// <param name="hasNoPeers">Whether this peer has no connected peers.</param>
+    public string ExplainEmptyResult(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix, bool hasNoPeers) =>
+        EmptyDiscoveryExplainer.Explain(_command, FoundCount, GetMatches(matrix, _command.MinScore), GetMatches(matrix, minScore: 0).FirstOrDefault(), hasNoPeers, IsTrusted);
 
-    private IReadOnlyList<DiscoveredTool> Ranked(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null) =>
-        [.. Fitting(matrix, _command.MinScore).Where(t => IsTrusted(t) && IsAffordable(t.Definition.Price))];
+    private IReadOnlyList<DiscoveredTool> GetEligibleMatches(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null) =>
+        [.. GetMatches(matrix, _command.MinScore).Where(t => IsTrusted(t) && IsAffordable(t.Definition.Price))];
 
-    private IReadOnlyList<DiscoveredTool> Fitting(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix, double least) =>
-        _ranking.Rank(_found.Values, matrix, least);
+    private IReadOnlyList<DiscoveredTool> GetMatches(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix, double minScore) =>
+        _ranking.Rank(_found.Values, matrix, minScore);
 
     // This peer's own tools are exempt from the reputation filter.
     private bool IsTrusted(DiscoveredTool tool) =>
-        tool.Tier == Tiers.Registry || ProviderScore.MeetsMinimum(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
+        tool.Tier == DiscoveryTiers.Registry || ProviderScore.MeetsMinimum(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
 
-    private bool IsAffordable(Amount price) => _command.MaxPrice is not { } most || price.IsZero || (price.Currency == most.Currency && price <= most);
+    private bool IsAffordable(Amount price) => _command.MaxPrice is not { } maxPrice || price.IsZero || (price.Currency == maxPrice.Currency && price <= maxPrice);
 
     private static (DiscoveryPlan?, Refusal?) Refused(string message) => (null, new Refusal(ErrorCodes.InvalidParams, message));
 }

@@ -38,7 +38,7 @@ internal static class ToolDescriptors
     /// Returns whether a tool's price equals the price that the caller agreed to. Also true if the caller sent no price or the tool is now free. A higher
     /// agreed price does not match, because the caller would record the wrong cost.
     /// </summary>
-    public static bool IsAgreed(ToolDefinition tool, AgreedPrice? wire) =>
+    public static bool MatchesAgreedPrice(ToolDefinition tool, AgreedPrice? wire) =>
         wire is null
         || tool.Price.IsZero
         || (
@@ -54,10 +54,10 @@ internal static class ToolDescriptors
     public static ToolDefinition? FromWire(ToolDescriptor wire)
     {
         var valid =
-            ToolRules.IsName(wire.Name)
-            && wire.Description.Length <= ToolRules.MaxDescription
-            && wire.Capabilities.Count <= ToolRules.MaxCapabilities
-            && wire.Capabilities.All(ToolRules.IsCapability)
+            ToolValidation.IsValidName(wire.Name)
+            && wire.Description.Length <= ToolValidation.MaxDescriptionBytes
+            && wire.Capabilities.Count <= ToolValidation.MaxCapabilities
+            && wire.Capabilities.All(ToolValidation.IsValidCapability)
             && wire.InputSchema.Length <= Schemas.JsonSchema.MaxBytes
             && wire.PriceMicro <= Amount.MaxMicroUnits
             && wire.PerTokens <= ToolDefinition.MaxPerTokens;
@@ -71,12 +71,12 @@ internal static class ToolDescriptors
                 (int)wire.PerTokens
             )
             {
-                Card = wire.AgentCard is { Sha256.Length: SHA256.HashSizeInBytes } card ? CardOf(card) : null,
+                Card = wire.AgentCard is { Sha256.Length: SHA256.HashSizeInBytes } card ? ToCard(card) : null,
             }
             : null;
     }
 
     // The hash is verified later, when the card is requested.
-    private static AnnouncedCard CardOf(AgentCardDescriptor card) =>
-        new(Convert.ToHexStringLower(card.Sha256.Span), card.Json.Length is > 0 and <= ToolLimits.CardBytes ? card.Json : null);
+    private static AnnouncedCard ToCard(AgentCardDescriptor card) =>
+        new(Convert.ToHexStringLower(card.Sha256.Span), card.Json.Length is > 0 and <= ToolLimits.MaxCardBytes ? card.Json : null);
 }

@@ -21,15 +21,15 @@ internal sealed class ToolDiscovery(
 )
 {
     private const int MaxProviders = 32;
-    private const int FetchesAtOnce = 8;
-    private const double RoutingShare = 0.6;
-    private static readonly TimeSpan LongestRanking = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestGossip = TimeSpan.FromSeconds(1);
+    private const int MaxConcurrentFetches = 8;
+    private const double DhtTimeShare = 0.6;
+    private static readonly TimeSpan RankingTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan GossipTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Runs a discovery. Returns the result, or a refusal if the command is invalid.</summary>
     public async Task<object> RunAsync(ToolCommands.Discover command, CancellationToken cancellationToken)
     {
-        var (plan, refusal) = DiscoveryPlan.Of(command, peer.Trust.GetReputation, peer.Trust.HasNegativeEvidence);
+        var (plan, refusal) = DiscoveryPlan.Create(command, peer.Trust.GetReputation, peer.Trust.HasNegativeEvidence);
         if (plan is null)
         {
             return refusal!;
@@ -37,49 +37,49 @@ internal sealed class ToolDiscovery(
 
         var tiers = new List<DiscoveryTier>();
         var started = peer.Time.GetTimestamp();
-        await TierAsync(Tiers.Registry, command.Timeout, _ => AskRegistryAsync(plan)).ConfigureAwait(false);
+        await QueryTierAsync(DiscoveryTiers.Registry, command.Timeout, _ => QueryRegistryAsync(plan)).ConfigureAwait(false);
         if (!plan.IsSatisfied)
         {
-            await TierAsync(Tiers.Dht, Left() * RoutingShare, token => AskRoutingAsync(plan, token)).ConfigureAwait(false);
+            await QueryTierAsync(DiscoveryTiers.Dht, GetRemainingTime() * DhtTimeShare, token => QueryDhtAsync(plan, token)).ConfigureAwait(false);
         }
 
         if (!plan.IsSatisfied)
         {
-            var left = Left();
-            await TierAsync(Tiers.Gossip, left < LongestGossip ? left : LongestGossip, token => AskGossipAsync(plan, command, token)).ConfigureAwait(false);
+            var remaining = GetRemainingTime();
+            await QueryTierAsync(DiscoveryTiers.Gossip, remaining < GossipTimeout ? remaining : GossipTimeout, token => QueryGossipAsync(plan, command, token)).ConfigureAwait(false);
         }
 
-        var matches = await ScoresAsync(plan.Query, cancellationToken).ConfigureAwait(false);
-        var best = plan.Best(matches);
-        return new DiscoveryResult(best, tiers, best.Count > 0 ? null : plan.WhyEmpty(matches, isAlone: peer.Switch.ConnectedPeers.Count == 0));
+        var matches = await GetMatrixScoresAsync(plan.Query, cancellationToken).ConfigureAwait(false);
+        var best = plan.GetBestMatches(matches);
+        return new DiscoveryResult(best, tiers, best.Count > 0 ? null : plan.ExplainEmptyResult(matches, hasNoPeers: peer.Switch.ConnectedPeers.Count == 0));
 
-        TimeSpan Left() => command.Timeout - peer.Time.GetElapsedTime(started);
+        TimeSpan GetRemainingTime() => command.Timeout - peer.Time.GetElapsedTime(started);
 
-        async Task TierAsync(string tier, TimeSpan time, Func<CancellationToken, Task> ask)
+        async Task QueryTierAsync(string tier, TimeSpan time, Func<CancellationToken, Task> queryTier)
         {
             if (time <= TimeSpan.Zero)
             {
                 return;
             }
 
-            var (found, from) = (plan.Found, peer.Time.GetTimestamp());
+            var (found, from) = (plan.FoundCount, peer.Time.GetTimestamp());
             using var timeout = new CancellationTokenSource(time, peer.Time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
             try
             {
-                await ask(either.Token).ConfigureAwait(false);
+                await queryTier(linked.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (timeout.IsCancellationRequested)
             {
                 // The plan already has the tools that the tier found before the timeout.
             }
 
-            tiers.Add(new DiscoveryTier(tier, plan.Found - found, peer.Time.GetElapsedTime(from)));
+            tiers.Add(new DiscoveryTier(tier, plan.FoundCount - found, peer.Time.GetElapsedTime(from)));
         }
     }
 
     // A busy matrix must not delay discovery. On timeout, rank by words only.
-    private async Task<IReadOnlyDictionary<string, MatrixMessages.Match>?> ScoresAsync(string? query, CancellationToken cancellationToken)
+    private async Task<IReadOnlyDictionary<string, MatrixMessages.Match>?> GetMatrixScoresAsync(string? query, CancellationToken cancellationToken)
     {
         if (matrix is null || query is null)
         {
@@ -88,7 +88,7 @@ internal sealed class ToolDiscovery(
 
         try
         {
-            return (await matrix.Ask<MatrixMessages.Scores>(new MatrixMessages.Score(query), LongestRanking, cancellationToken).ConfigureAwait(false)).ById;
+            return (await matrix.Ask<MatrixMessages.Scores>(new MatrixMessages.Score(query), RankingTimeout, cancellationToken).ConfigureAwait(false)).ById;
         }
         catch (AskTimeoutException)
         {
@@ -96,32 +96,32 @@ internal sealed class ToolDiscovery(
         }
     }
 
-    private Task AskRegistryAsync(DiscoveryPlan plan)
+    private Task QueryRegistryAsync(DiscoveryPlan plan)
     {
-        plan.Add(Tiers.Registry, catalog.Self, catalog.State.Tools.Values.Concat(catalog.Local).Select(t => t.Definition));
+        plan.Add(DiscoveryTiers.Registry, catalog.Self, catalog.State.Tools.Values.Concat(catalog.Local).Select(t => t.Definition));
         return Task.CompletedTask;
     }
 
-    private async Task AskRoutingAsync(DiscoveryPlan plan, CancellationToken cancellationToken)
+    private async Task QueryDhtAsync(DiscoveryPlan plan, CancellationToken cancellationToken)
     {
-        if (plan.AsksForAll)
+        if (plan.MatchesAll)
         {
-            AddKnown(plan, Tiers.Dht);
+            AddCached(plan, DiscoveryTiers.Dht);
             return;
         }
 
-        using var slots = new SemaphoreSlim(FetchesAtOnce);
+        using var slots = new SemaphoreSlim(MaxConcurrentFetches);
         var providers = new HashSet<PeerId> { catalog.Self };
         var gate = new Lock();
-        await Task.WhenAll(plan.RoutingTags().Select(AskTagAsync)).ConfigureAwait(false);
+        await Task.WhenAll(plan.GetRoutingTags().Select(QueryTagAsync)).ConfigureAwait(false);
 
-        async Task AskTagAsync(string tag)
+        async Task QueryTagAsync(string tag)
         {
             await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
             try
             {
                 await foreach (
-                    var provider in peer.Routing.FindProvidersAsync(CapabilityRecords.ProviderKey(tag), MaxProviders, cancellationToken).ConfigureAwait(false)
+                    var provider in peer.Routing.FindProvidersAsync(CapabilityRecords.GetProviderKey(tag), MaxProviders, cancellationToken).ConfigureAwait(false)
                 )
                 {
                     lock (gate)
@@ -133,11 +133,11 @@ internal sealed class ToolDiscovery(
                     }
 
                     peer.Switch.AddAddresses(provider.Peer, provider.Addresses);
-                    if (await fetcher.GetAsync(provider.Peer, Tiers.Dht, cancellationToken).ConfigureAwait(false) is { } record)
+                    if (await fetcher.GetAsync(provider.Peer, DiscoveryTiers.Dht, cancellationToken).ConfigureAwait(false) is { } record)
                     {
                         lock (gate)
                         {
-                            plan.Add(Tiers.Dht, record.Peer, record.Tools);
+                            plan.Add(DiscoveryTiers.Dht, record.Peer, record.Tools);
                         }
                     }
                 }
@@ -149,9 +149,9 @@ internal sealed class ToolDiscovery(
         }
     }
 
-    private async Task AskGossipAsync(DiscoveryPlan plan, ToolCommands.Discover command, CancellationToken cancellationToken)
+    private async Task QueryGossipAsync(DiscoveryPlan plan, ToolCommands.Discover command, CancellationToken cancellationToken)
     {
-        AddKnown(plan, Tiers.Gossip);
+        AddCached(plan, DiscoveryTiers.Gossip);
         if (plan.IsSatisfied)
         {
             return;
@@ -160,23 +160,23 @@ internal sealed class ToolDiscovery(
         var query = CapabilityQueries.Seal(
             peer.Identity,
             command.Query ?? "",
-            command.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Where(ToolRules.IsCapability),
+            command.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Where(ToolValidation.IsValidCapability),
             peer.Clock.Next()
         );
         gossip.Tell(new GossipCommands.Publish(Topics.Capabilities, query.Bytes.ToArray()), ActorRefs.NoSender);
         while (!plan.IsSatisfied)
         {
-            var news = store.NextChange;
-            AddKnown(plan, Tiers.Gossip);
-            await news.WaitAsync(cancellationToken).ConfigureAwait(false);
-            AddKnown(plan, Tiers.Gossip);
+            var nextChange = store.NextChange;
+            AddCached(plan, DiscoveryTiers.Gossip);
+            await nextChange.WaitAsync(cancellationToken).ConfigureAwait(false);
+            AddCached(plan, DiscoveryTiers.Gossip);
         }
     }
 
     // When all tools are requested, each record is attributed to the tier that first found it.
-    private void AddKnown(DiscoveryPlan plan, string tier)
+    private void AddCached(DiscoveryPlan plan, string tier)
     {
-        foreach (var known in store.Current.All.Where(k => !plan.AsksForAll || tier == Tiers.Gossip || k.Tier == tier))
+        foreach (var known in store.Current.All.Where(k => !plan.MatchesAll || tier == DiscoveryTiers.Gossip || k.Tier == tier))
         {
             plan.Add(tier, known.Record.Peer, known.Record.Tools);
         }

@@ -13,23 +13,23 @@ namespace Hyperspace.Actors.Tools.Discovery;
 /// <param name="capabilities">The requested tags. A tool must have at least one of them.</param>
 internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilities)
 {
-    private const double ExactTag = 0.95;
+    private const double ExactTagScore = 0.95;
 
     // Even a long query has only a few key terms.
-    private const int TellingWords = 3;
+    private const int DistinctiveWordCount = 3;
 
     // Virtual tools that match no word. They keep a word rare when only a few tools are known.
-    private const int Others = 8;
+    private const int SmoothingToolCount = 8;
 
     // When tags are requested: the score for having any of them, and the extra score for having all of them.
-    private const double OneTag = 0.2;
-    private const double AllTags = 0.2;
+    private const double AnyTagWeight = 0.2;
+    private const double AllTagsWeight = 0.2;
 
     private readonly string _query = (query ?? "").Trim();
-    private readonly bool _asks = WordsOf(query).Count > 0;
+    private readonly bool _hasQueryWords = GetWords(query).Count > 0;
     private readonly QueryWords _words = new(query ?? "");
-    private readonly List<string> _wanted = [.. capabilities.Select(c => c.ToLowerInvariant()).Distinct(StringComparer.Ordinal)];
-    private readonly Dictionary<ToolDefinition, double[]> _met = new(ReferenceEqualityComparer.Instance);
+    private readonly List<string> _requestedTags = [.. capabilities.Select(c => c.ToLowerInvariant()).Distinct(StringComparer.Ordinal)];
+    private readonly Dictionary<ToolDefinition, double[]> _wordMatches = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>
     /// Returns the matching tools, best first, with scores above 0 and up to 1. Ties are broken by reputation, then local tools first, then by id. If
@@ -37,29 +37,29 @@ internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilit
     /// </summary>
     /// <param name="tools">The tools to rank.</param>
     /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
-    /// <param name="least">The minimum score of a returned tool.</param>
+    /// <param name="minScore">The minimum score of a returned tool.</param>
     public IReadOnlyList<DiscoveredTool> Rank(
         IReadOnlyCollection<DiscoveredTool> tools,
         IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null,
-        double least = 0
+        double minScore = 0
     )
     {
-        var candidates = _wanted.Count == 0 ? tools : [.. tools.Where(t => TagsOf(t) > 0)];
-        var fits = _asks ? Fits(candidates, matrix) : candidates.Select(t => (Tool: t, Fit: 1.0, Place: 0.0));
+        var candidates = _requestedTags.Count == 0 ? tools : [.. tools.Where(t => CountMatchingTags(t) > 0)];
+        var fits = _hasQueryWords ? ScoreTools(candidates, matrix) : candidates.Select(t => (Tool: t, Fit: 1.0, Place: 0.0));
         List<(DiscoveredTool Tool, double Score, double Place)> ranked =
         [
             .. fits.Select(f =>
                     (
                         f.Tool,
-                        Score: _wanted.Count == 0 ? f.Fit : OneTag + (AllTags * TagsOf(f.Tool) / _wanted.Count) + ((1 - OneTag - AllTags) * f.Fit),
+                        Score: _requestedTags.Count == 0 ? f.Fit : AnyTagWeight + (AllTagsWeight * CountMatchingTags(f.Tool) / _requestedTags.Count) + ((1 - AnyTagWeight - AllTagsWeight) * f.Fit),
                         f.Place
                     )
                 )
-                .Where(f => f.Score > 0 && f.Score >= least)
+                .Where(f => f.Score > 0 && f.Score >= minScore)
                 .OrderByDescending(f => f.Place)
                 .ThenByDescending(f => f.Score)
                 .ThenByDescending(f => f.Tool.Reputation)
-                .ThenByDescending(f => f.Tool.Tier == Tiers.Registry)
+                .ThenByDescending(f => f.Tool.Tier == DiscoveryTiers.Registry)
                 .ThenBy(f => f.Tool.Id.Value, StringComparer.Ordinal),
         ];
 
@@ -75,44 +75,44 @@ internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilit
     }
 
     /// <summary>Splits a query into lowercase words.</summary>
-    public static IReadOnlyList<string> WordsOf(string? query) => [.. DocumentText.Words(query ?? "").Select(w => w.ToLowerInvariant())];
+    public static IReadOnlyList<string> GetWords(string? query) => [.. DocumentText.Tokenize(query ?? "").Select(w => w.ToLowerInvariant())];
 
-    private int TagsOf(DiscoveredTool tool) => _wanted.Count(tool.Definition.Capabilities.Contains);
+    private int CountMatchingTags(DiscoveredTool tool) => _requestedTags.Count(tool.Definition.Capabilities.Contains);
 
     // An exact name match ranks first, regardless of the matrix.
-    private IEnumerable<(DiscoveredTool Tool, double Fit, double Place)> Fits(
+    private IEnumerable<(DiscoveredTool Tool, double Fit, double Place)> ScoreTools(
         IReadOnlyCollection<DiscoveredTool> tools,
         IReadOnlyDictionary<string, MatrixMessages.Match>? matrix
     )
     {
-        var met = tools.Select(t => MetBy(t.Definition)).ToList();
-        var rarity = Enumerable.Range(0, _words.Count).Select(i => Rarity(tools.Count + Others, met.Count(m => m[i] > 0))).ToList();
-        var telling = rarity.OrderDescending().Take(TellingWords).Sum();
-        return tools.Zip(met, (tool, hits) =>
+        var wordMatches = tools.Select(t => GetWordMatches(t.Definition)).ToList();
+        var rarity = Enumerable.Range(0, _words.Count).Select(i => InverseDocumentFrequency(tools.Count + SmoothingToolCount, wordMatches.Count(m => m[i] > 0))).ToList();
+        var distinctiveWeight = rarity.OrderDescending().Take(DistinctiveWordCount).Sum();
+        return tools.Zip(wordMatches, (tool, hits) =>
         {
             if (_query.Equals(tool.Definition.Name, StringComparison.OrdinalIgnoreCase))
             {
                 return (tool, 1, 2);
             }
 
-            var said =
-                tool.Definition.Capabilities.Contains(_query.ToLowerInvariant()) ? ExactTag
-                : telling > 0 ? Math.Min(1, hits.Zip(rarity, (h, r) => h * r).Sum() / telling)
+            var textScore =
+                tool.Definition.Capabilities.Contains(_query.ToLowerInvariant()) ? ExactTagScore
+                : distinctiveWeight > 0 ? Math.Min(1, hits.Zip(rarity, (h, r) => h * r).Sum() / distinctiveWeight)
                 : 0;
             var match = matrix?.GetValueOrDefault(tool.Id.Value) ?? default;
-            return (tool, Math.Max(said, match.Evidence), match.Score);
+            return (tool, Math.Max(textScore, match.Evidence), match.Score);
         });
     }
 
-    private double[] MetBy(ToolDefinition tool)
+    private double[] GetWordMatches(ToolDefinition tool)
     {
-        if (!_met.TryGetValue(tool, out var met))
+        if (!_wordMatches.TryGetValue(tool, out var wordMatches))
         {
-            _met.Add(tool, met = _words.Match(tool.Name, tool.Capabilities, tool.Description));
+            _wordMatches.Add(tool, wordMatches = _words.Match(tool.Name, tool.Capabilities, tool.Description));
         }
 
-        return met;
+        return wordMatches;
     }
 
-    private static double Rarity(int all, int with) => Math.Log(1 + ((all - with + 0.5) / (with + 0.5)));
+    private static double InverseDocumentFrequency(int all, int with) => Math.Log(1 + ((all - with + 0.5) / (with + 0.5)));
 }

@@ -11,10 +11,10 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// <summary>Logs the calls that this peer serves and the calls that its agents make to other peers. Parameters and results are not logged.</summary>
 internal sealed partial class CallLog(ILogger logger, TimeProvider time)
 {
-    private const int MaxError = 300;
-    private readonly LogRateLimiter _sold = new(time, burst: 20, TimeSpan.FromSeconds(10));
-    private readonly LogRateLimiter _failed = new(time, burst: 20, TimeSpan.FromSeconds(10));
-    private readonly LogRateLimiter _called = new(time, burst: 20, TimeSpan.FromSeconds(10));
+    private const int MaxErrorLength = 300;
+    private readonly LogRateLimiter _servedRateLimit = new(time, burst: 20, TimeSpan.FromSeconds(10));
+    private readonly LogRateLimiter _failedRateLimit = new(time, burst: 20, TimeSpan.FromSeconds(10));
+    private readonly LogRateLimiter _calledRateLimit = new(time, burst: 20, TimeSpan.FromSeconds(10));
 
     /// <summary>Logs a call that this peer served for an external caller.</summary>
     /// <param name="tool">The tool's name.</param>
@@ -22,51 +22,51 @@ internal sealed partial class CallLog(ILogger logger, TimeProvider time)
     /// <param name="earned">The amount paid, excluding refunds.</param>
     /// <param name="error">The error, or null if the call succeeded.</param>
     /// <param name="duration">The duration of the run.</param>
-    public void Served(string tool, PayerId? caller, Amount earned, string? error, TimeSpan duration)
+    public void RecordInbound(string tool, PayerId? caller, Amount earned, string? error, TimeSpan duration)
     {
-        var (milliseconds, who) = ((long)duration.TotalMilliseconds, caller?.Value ?? "an HTTP client");
+        var (milliseconds, callerName) = ((long)duration.TotalMilliseconds, caller?.Value ?? "an HTTP client");
         if (error is not null)
         {
-            if (logger.IsEnabled(LogLevel.Warning) && _failed.TryTake(out var more))
+            if (logger.IsEnabled(LogLevel.Warning) && _failedRateLimit.TryTake(out var more))
             {
-                LogFailed(tool, who, milliseconds, Truncation.ToLength(error, MaxError), more);
+                LogFailed(tool, callerName, milliseconds, Truncation.ToLength(error, MaxErrorLength), more);
             }
         }
-        else if (logger.IsEnabled(LogLevel.Information) && _sold.TryTake(out var more))
+        else if (logger.IsEnabled(LogLevel.Information) && _servedRateLimit.TryTake(out var more))
         {
             if (earned.IsZero)
             {
-                LogServed(tool, who, milliseconds, more);
+                LogServed(tool, callerName, milliseconds, more);
             }
             else
             {
-                LogSold(tool, who, earned, milliseconds, more);
+                LogSold(tool, callerName, earned, milliseconds, more);
             }
         }
     }
 
     /// <summary>Logs a call from one of this peer's agents to a remote tool.</summary>
     /// <param name="tool">The tool's id.</param>
-    /// <param name="answer">An <see cref="InvocationResult"/> or a <see cref="Refusal"/>.</param>
+    /// <param name="response">An <see cref="InvocationResult"/> or a <see cref="Refusal"/>.</param>
     /// <param name="duration">The duration of the call.</param>
-    public void Called(ToolId tool, object answer, TimeSpan duration)
+    public void RecordOutbound(ToolId tool, object response, TimeSpan duration)
     {
-        if (!logger.IsEnabled(LogLevel.Information) || !_called.TryTake(out var more))
+        if (!logger.IsEnabled(LogLevel.Information) || !_calledRateLimit.TryTake(out var more))
         {
             return;
         }
 
         var milliseconds = (long)duration.TotalMilliseconds;
-        switch (answer)
+        switch (response)
         {
             case InvocationResult { Ok: true } result:
                 LogCalled(tool.Value, result.Cost, milliseconds, more);
                 break;
             case InvocationResult result:
-                LogCallFailed(tool.Value, result.Cost, milliseconds, Truncation.ToLength(result.Error ?? "", MaxError), more);
+                LogCallFailed(tool.Value, result.Cost, milliseconds, Truncation.ToLength(result.Error ?? "", MaxErrorLength), more);
                 break;
             case Refusal refusal:
-                LogRefused(tool.Value, milliseconds, refusal.Code, Truncation.ToLength(refusal.Message, MaxError), more);
+                LogRefused(tool.Value, milliseconds, refusal.Code, Truncation.ToLength(refusal.Message, MaxErrorLength), more);
                 break;
         }
     }

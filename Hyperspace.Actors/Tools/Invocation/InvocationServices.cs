@@ -22,8 +22,8 @@ internal sealed class InvocationServices(
     ToolCatalog catalog,
     CapabilityStore store,
     CapabilityFetcher fetcher,
-    IShownPrices prices,
-    OutcomeCache outcomes,
+    IPriceQuotes prices,
+    ToolResultCache results,
     CallLog log,
     IReadOnlyActorRegistry registry,
     PeerCluster? cluster
@@ -52,14 +52,14 @@ internal sealed class InvocationServices(
     /// <param name="provider">The tool's provider.</param>
     /// <param name="tool">The tool's name.</param>
     /// <param name="price">The tool's current price.</param>
-    /// <param name="allowed">The maximum price that the call allows, or null to use the last quote.</param>
-    public Refusal? Objection(PeerId provider, string tool, ToolPrice price, ToolPrice? allowed) =>
-        PriceLimits.Check(price, allowed, allowed is null ? prices.Find(ToolRules.IdOf(provider, tool)) : null);
+    /// <param name="maxPrice">The maximum price that the call allows, or null to use the last quote.</param>
+    public Refusal? ValidatePrice(PeerId provider, string tool, ToolPrice price, ToolPrice? maxPrice) =>
+        PriceLimits.Validate(price, maxPrice, maxPrice is null ? prices.Find(ToolValidation.CreateId(provider, tool)) : null);
 
     /// <summary>Records a paid price as the tool's quote, so that later calls may pay the same price.</summary>
-    public void Paid(PeerId provider, string tool, ToolPrice price)
+    public void RecordPaidPrice(PeerId provider, string tool, ToolPrice price)
     {
-        var id = ToolRules.IdOf(provider, tool);
+        var id = ToolValidation.CreateId(provider, tool);
         if (prices.Find(id) != price)
         {
             prices.Put((id, price));
@@ -67,7 +67,7 @@ internal sealed class InvocationServices(
     }
 
     /// <summary>The cache of recent tool results, both for other peers' calls and for this peer's sessions.</summary>
-    public OutcomeCache Outcomes => outcomes;
+    public ToolResultCache Results => results;
 
     /// <summary>Sends a message to a session and returns the reply. A timeout is returned as a refusal.</summary>
     public Task<object> AskSessionAsync(ISessionMessage message) => AskAsync<ActorKeys.Sessions>(message, SessionTimeout, "Sessions are not available on this peer.");
@@ -82,7 +82,7 @@ internal sealed class InvocationServices(
                 $"The call with idempotencyKey '{recall.IdempotencyKey}' is still in progress. Retry with the same key to get the result. "
                     + $"You will not be charged again."
             ),
-            var answer => answer,
+            var response => response,
         };
 
     /// <summary>Sends a message to a payer channel and returns the reply. A timeout is returned as a refusal.</summary>
@@ -93,9 +93,9 @@ internal sealed class InvocationServices(
     /// Returns a provider's capability record, fetching it if the cached record does not list the tool. Returns null if no record is available before the
     /// deadline.
     /// </summary>
-    public async Task<PeerCapabilities?> RecordAsync(PeerId provider, string tool, CancellationToken deadline)
+    public async Task<PeerCapabilities?> GetCapabilityRecordAsync(PeerId provider, string tool, CancellationToken deadline)
     {
-        if (store.Use(provider)?.Record is { } known)
+        if (store.GetAndTouch(provider)?.Record is { } known)
         {
             if (known.Find(tool) is not null)
             {
@@ -103,12 +103,12 @@ internal sealed class InvocationServices(
             }
 
             // The tool may have been added since the record was cached.
-            store.Forget(provider);
+            store.Remove(provider);
         }
 
         try
         {
-            return await fetcher.GetAsync(provider, Tiers.Dht, deadline).ConfigureAwait(false);
+            return await fetcher.GetAsync(provider, DiscoveryTiers.Dht, deadline).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
@@ -117,7 +117,7 @@ internal sealed class InvocationServices(
     }
 
     /// <summary>Reports the outcome of a remote call to the reputation actor, if this peer has one.</summary>
-    public void Tell(ReputationCommands.CallCompleted called)
+    public void ReportToReputation(ReputationCommands.CallCompleted called)
     {
         if (registry.TryGet<ActorKeys.Reputation>(out var reputation))
         {
@@ -125,11 +125,11 @@ internal sealed class InvocationServices(
         }
     }
 
-    private async Task<object> AskAsync<TKey>(object message, TimeSpan timeout, string absent)
+    private async Task<object> AskAsync<TKey>(object message, TimeSpan timeout, string missingActorMessage)
     {
         if (!registry.TryGet<TKey>(out var actor))
         {
-            return new Refusal(ErrorCodes.Internal, absent);
+            return new Refusal(ErrorCodes.Internal, missingActorMessage);
         }
 
         try

@@ -16,29 +16,29 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
 
     protected override string StepKind => _isPrivate ? StepKinds.Private : StepKinds.Tool;
 
-    protected override async Task CarryOutAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping)
+    protected override async Task ExecuteAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping)
     {
         // With an idempotency key, the tool runs past the deadline so that a retry can get the result.
-        using var whole = CancellationTokenSource.CreateLinkedTokenSource(Command.IdempotencyKey is null ? deadline : stopping);
-        whole.CancelAfter(Services.Catalog.FindOwn(name) is { } tool ? Services.Catalog.Runners.For(tool.Provider).LongestRun : ToolLimits.RunTime);
-        answer(await RunAsync(whole.Token).ConfigureAwait(false));
+        using var runTimeout = CancellationTokenSource.CreateLinkedTokenSource(Command.IdempotencyKey is null ? deadline : stopping);
+        runTimeout.CancelAfter(Services.Catalog.FindForLocalCall(name) is { } tool ? Services.Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration);
+        respond(await RunAsync(runTimeout.Token).ConfigureAwait(false));
     }
 
     private async Task<object> RunAsync(CancellationToken deadline)
     {
         try
         {
-            var (tool, refusal) = await BeginLocalAsync(name, streams: false, deadline).ConfigureAwait(false);
+            var (tool, refusal) = await PrepareLocalToolAsync(name, streams: false, deadline).ConfigureAwait(false);
             if (tool is null)
             {
                 return refusal!;
             }
 
-            var (runner, free) = (Services.Catalog.Runners.For(tool.Provider), Amount.Zero(tool.Definition.Price.Currency));
-            var configuration = ConfigurationOf(tool);
-            var asked = runner.WithCaller(Command.Params.Length == 0 ? "{}" : Command.Params, Services.Catalog.Self);
+            var (runner, free) = (Services.Catalog.Runners.GetRunner(tool.Provider), Amount.Zero(tool.Definition.Price.Currency));
+            var configuration = GetConfiguration(tool);
+            var parameters = runner.WithCaller(Command.Params.Length == 0 ? "{}" : Command.Params, Services.Catalog.Self);
             var call = new PricedCall(new CallKey(Services.Catalog.Self.ToString(), RequestId), new ToolPrice(free));
-            var run = await runner.RunAsync(tool.Definition, configuration, asked, call, deadline).ConfigureAwait(false);
+            var run = await runner.RunAsync(tool.Definition, configuration, parameters, call, deadline).ConfigureAwait(false);
             return await CommitAsync(run, free, receipt: null).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
@@ -48,7 +48,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
     }
 
     /// <summary>Returns the tool's configuration. A local-only tool reads from the caller's folder if the call specifies one.</summary>
-    private string ConfigurationOf(RegisteredTool tool)
+    private string GetConfiguration(RegisteredTool tool)
     {
         var configuration = tool.Provider.Configuration;
         if (!Services.Catalog.Local.Contains(tool))
@@ -57,7 +57,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         }
 
         var settings = StrictJson.ParseNode(configuration)!.AsObject();
-        _isPrivate = settings[ToolFolders.IsPrivate]?.GetValue<bool>() ?? false;
+        _isPrivate = settings[ToolFolders.PrivateSetting]?.GetValue<bool>() ?? false;
         if (Command.Folder is { } folder)
         {
             settings["folder"] = folder;

@@ -18,45 +18,45 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, PeerId provider, string name)
     : ToolCall(services, command, requestId)
 {
-    private const string NoOutcome = "The provider returned no result.";
-    private Task<object>? _reported;
-    private bool _hasAskedAgain;
+    private const string NoResultMessage = "The provider returned no result.";
+    private Task<object>? _paymentReport;
+    private bool _hasRefreshedTerms;
 
-    protected override void Answered(object value) => Services.Log.Called(Command.ToolId, value, Elapsed);
+    protected override void OnResponse(object value) => Services.Log.RecordOutbound(Command.ToolId, value, Elapsed);
 
-    private ChannelKey KeyOf(Currency currency) => new(provider.ToString(), currency);
+    private ChannelKey GetChannelKey(Currency currency) => new(provider.ToString(), currency);
 
-    protected override async Task CarryOutAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping)
+    protected override async Task ExecuteAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping)
     {
-        var record = await Services.RecordAsync(provider, name, deadline).ConfigureAwait(false);
+        var record = await Services.GetCapabilityRecordAsync(provider, name, deadline).ConfigureAwait(false);
         var definition = record?.Find(name);
-        if (definition is not null && Services.Catalog.Schemas.Check(definition.InputSchema, Command.Params) is { } invalid)
+        if (definition is not null && Services.Catalog.Schemas.Validate(definition.InputSchema, Command.Params) is { } invalid)
         {
-            answer(await RefuseTracedAsync(invalid).ConfigureAwait(false));
+            respond(await TraceAndRefuseAsync(invalid).ConfigureAwait(false));
             return;
         }
 
         if (definition is { Streams: true })
         {
-            answer(await RefuseTracedAsync(new Refusal(ErrorCodes.InvalidParams, $"'{name}' is a streaming tool. Call it with tool.stream.")).ConfigureAwait(false));
+            respond(await TraceAndRefuseAsync(new Refusal(ErrorCodes.InvalidParams, $"'{name}' is a streaming tool. Call it with tool.stream.")).ConfigureAwait(false));
             return;
         }
 
         if (definition is { Price.IsZero: false } && record is { Payment: { } terms, Binding: { } binding })
         {
-            await PayAndCallAsync(definition.Price, terms, binding, answer, deadline, stopping).ConfigureAwait(false);
+            await PayAndCallAsync(definition.Price, terms, binding, respond, deadline, stopping).ConfigureAwait(false);
             return;
         }
 
-        await CallUnpaidAsync(definition?.Price.Currency ?? Currency.Usdc, answer, deadline, stopping).ConfigureAwait(false);
+        await CallUnpaidAsync(definition?.Price.Currency ?? Currency.Usdc, respond, deadline, stopping).ConfigureAwait(false);
     }
 
-    private async Task CallUnpaidAsync(Currency currency, Action<object> answer, CancellationToken deadline, CancellationToken stopping)
+    private async Task CallUnpaidAsync(Currency currency, Action<object> respond, CancellationToken deadline, CancellationToken stopping)
     {
         var free = Amount.Zero(currency);
         if (await ReserveAsync(free, channelKey: null).ConfigureAwait(false) is { } refused)
         {
-            answer(refused);
+            respond(refused);
             return;
         }
 
@@ -64,57 +64,57 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         if (attempt.Challenge is not { } challenge)
         {
             ReportOutcome(attempt, paid: null);
-            answer(
+            respond(
                 attempt.Outcome is { } outcome
-                    ? await CommitAsync(ToolRun.Of(outcome), free, receipt: null).ConfigureAwait(false)
-                    : await ReleaseBrokenAsync(attempt).ConfigureAwait(false)
+                    ? await CommitAsync(ToolRunResult.FromOutcome(outcome), free, receipt: null).ConfigureAwait(false)
+                    : await ReleaseFailedAttemptAsync(attempt).ConfigureAwait(false)
             );
             return;
         }
 
         // The cached record is stale: it did not lead this peer to expect a challenge.
-        Services.Store.Forget(provider);
-        if (PriceOf(challenge) is not { } price)
+        Services.Store.Remove(provider);
+        if (ParsePrice(challenge) is not { } price)
         {
-            var wrong = new Refusal(ErrorCodes.PaymentRequired, "The provider requires payment, but its terms are invalid. Choose another provider.");
-            answer(await ReleaseAsync(wrong).ConfigureAwait(false));
+            var invalidChallenge = new Refusal(ErrorCodes.PaymentRequired, "The provider requires payment, but its terms are invalid. Choose another provider.");
+            respond(await ReleaseAsync(invalidChallenge).ConfigureAwait(false));
             return;
         }
 
-        await ReleaseAsync(AskedFor(price)).ConfigureAwait(false);
-        BeginAnew();
-        await PayAndCallAsync(price, challenge.Terms, challenge.Binding, answer, deadline, stopping).ConfigureAwait(false);
+        await ReleaseAsync(CreatePaymentRequired(price)).ConfigureAwait(false);
+        RenewRequestId();
+        await PayAndCallAsync(price, challenge.Terms, challenge.Binding, respond, deadline, stopping).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Releases the reservation of an unpaid call that returned no outcome. The tool may have run, unless the provider refused the call or the call was never
     /// sent.
     /// </summary>
-    private Task<Refusal> ReleaseBrokenAsync(RemoteAttempt attempt)
+    private Task<Refusal> ReleaseFailedAttemptAsync(RemoteCallAttempt attempt)
     {
-        var (why, mayHaveRun) = (attempt.WhyNot(NoOutcome), attempt is { Refused: null, IsUnsent: false });
-        return ReleaseAsync(mayHaveRun && Command.IdempotencyKey is not null ? why with { Message = $"{why.Message} {WhatNow}" } : why, mayHaveRun);
+        var (cause, mayHaveRun) = (attempt.ToRefusal(NoResultMessage), attempt is { Refused: null, IsUnsent: false });
+        return ReleaseAsync(mayHaveRun && Command.IdempotencyKey is not null ? cause with { Message = $"{cause.Message} {RetryAdvice}" } : cause, mayHaveRun);
     }
 
     private async Task PayAndCallAsync(
         Amount price,
         PaymentTerms terms,
         IdentityBinding binding,
-        Action<object> answer,
+        Action<object> respond,
         CancellationToken deadline,
         CancellationToken stopping
     )
     {
-        if (Services.Objection(provider, name, new ToolPrice(price), Command.MaxPrice) is { } objection)
+        if (Services.ValidatePrice(provider, name, new ToolPrice(price), Command.MaxPrice) is { } priceRefusal)
         {
-            answer(await RefuseTracedAsync(objection).ConfigureAwait(false));
+            respond(await TraceAndRefuseAsync(priceRefusal).ConfigureAwait(false));
             return;
         }
 
-        var key = KeyOf(price.Currency);
+        var key = GetChannelKey(price.Currency);
         if (await ReserveAsync(price, key.ToString()).ConfigureAwait(false) is { } refused)
         {
-            answer(refused);
+            respond(refused);
             return;
         }
 
@@ -126,13 +126,13 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             if (signed is Refusal { Code: ErrorCodes.PaymentPending } pending)
             {
                 // A voucher may have been signed, but it was never sent.
-                answer(pending);
+                respond(pending);
                 await ReportPaymentAsync(key, PaymentOutcome.Refused).ConfigureAwait(false);
                 await ReleaseAsync(pending).ConfigureAwait(false);
                 return;
             }
 
-            answer(
+            respond(
                 await ReleaseAsync(signed as Refusal ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {signed.GetType().Name}."))
                     .ConfigureAwait(false)
             );
@@ -142,7 +142,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         if (deadline.IsCancellationRequested)
         {
             await ReportPaymentAsync(key, PaymentOutcome.Refused).ConfigureAwait(false);
-            answer(await ReleaseAsync(TimedOut("The payment channel")).ConfigureAwait(false));
+            respond(await ReleaseAsync(TimedOut("The payment channel")).ConfigureAwait(false));
             return;
         }
 
@@ -150,20 +150,20 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         if (attempt.Refused is not null)
         {
             // A refusal may mean that the price changed after the record was cached.
-            Services.Store.Forget(provider);
+            Services.Store.Remove(provider);
         }
 
-        var reported = await (_reported ?? ReportPaymentAsync(key, attempt.Payment)).ConfigureAwait(false);
-        await FinishPaidAsync(attempt, reported, key, price, voucher, answer, deadline, stopping).ConfigureAwait(false);
+        var reported = await (_paymentReport ?? ReportPaymentAsync(key, attempt.Payment)).ConfigureAwait(false);
+        await FinishPaidAsync(attempt, reported, key, price, voucher, respond, deadline, stopping).ConfigureAwait(false);
     }
 
     private async Task FinishPaidAsync(
-        RemoteAttempt attempt,
+        RemoteCallAttempt attempt,
         object reported,
         ChannelKey key,
         Amount price,
         Voucher voucher,
-        Action<object> answer,
+        Action<object> respond,
         CancellationToken deadline,
         CancellationToken stopping
     )
@@ -174,20 +174,20 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             ReportOutcome(attempt, paid: null);
             if (
                 attempt.Refused is { Code: ErrorCodes.PriceChanged or ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentStaleVoucher } refused
-                && await NewTermsAsync(price, refused.Code == ErrorCodes.PaymentStaleVoucher, deadline).ConfigureAwait(false) is { } dearer
+                && await RefreshTermsAsync(price, refused.Code == ErrorCodes.PaymentStaleVoucher, deadline).ConfigureAwait(false) is { } newTerms
             )
             {
-                await ReleaseAsync(dearer.Price == price ? attempt.WhyNot("") : AskedFor(dearer.Price)).ConfigureAwait(false);
-                BeginAnew();
-                await PayAndCallAsync(dearer.Price, dearer.Terms, dearer.Binding, answer, deadline, stopping).ConfigureAwait(false);
+                await ReleaseAsync(newTerms.Price == price ? attempt.ToRefusal("") : CreatePaymentRequired(newTerms.Price)).ConfigureAwait(false);
+                RenewRequestId();
+                await PayAndCallAsync(newTerms.Price, newTerms.Terms, newTerms.Binding, respond, deadline, stopping).ConfigureAwait(false);
                 return;
             }
 
             // The provider may serve the call without accepting the payment, for example if the tool is now free.
-            answer(
-                attempt.Outcome is { } gift
-                    ? await CommitAsync(ToolRun.Of(gift), Amount.Zero(price.Currency), receipt: null).ConfigureAwait(false)
-                    : await ReleaseAsync(attempt.WhyNot("The provider did not accept the payment.")).ConfigureAwait(false)
+            respond(
+                attempt.Outcome is { } freeOutcome
+                    ? await CommitAsync(ToolRunResult.FromOutcome(freeOutcome), Amount.Zero(price.Currency), receipt: null).ConfigureAwait(false)
+                    : await ReleaseAsync(attempt.ToRefusal("The provider did not accept the payment.")).ConfigureAwait(false)
             );
             return;
         }
@@ -195,112 +195,112 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         if (payment is null or { Outcome: PaymentOutcome.Unknown })
         {
             ReportOutcome(attempt, paid: null);
-            answer(
+            respond(
                 new Refusal(
                     ErrorCodes.PaymentPending,
                     $"The call was interrupted, and it is unknown whether the provider accepted the payment of {price}. "
-                        + $"The amount stays reserved until the provider can be reached. {attempt.WhyNot("").Message}"
+                        + $"The amount stays reserved until the provider can be reached. {attempt.ToRefusal("").Message}"
                 )
             );
-            var resolved = await ResolveLaterAsync(key, stopping).ConfigureAwait(false);
+            var resolved = await PollPaymentOutcomeAsync(key, stopping).ConfigureAwait(false);
             _ =
                 resolved.Outcome == PaymentOutcome.Accepted
                     ? await CommitPaidAsync(attempt with { Outcome = null }, resolved).ConfigureAwait(false)
-                    : await ReleaseAsync(attempt.WhyNot("The provider did not accept the payment.")).ConfigureAwait(false);
+                    : await ReleaseAsync(attempt.ToRefusal("The provider did not accept the payment.")).ConfigureAwait(false);
             return;
         }
 
         // The call was paid but the outcome was lost. Retrying with the same request id and voucher is not charged again.
-        if (attempt.Outcome is null && Left > TimeSpan.Zero && !deadline.IsCancellationRequested && attempt.Refused is null)
+        if (attempt.Outcome is null && RemainingTime > TimeSpan.Zero && !deadline.IsCancellationRequested && attempt.Refused is null)
         {
-            var again = await AttemptAsync(voucher, price, deadline, retry: true).ConfigureAwait(false);
-            attempt = again with
+            var secondAttempt = await AttemptAsync(voucher, price, deadline, retry: true).ConfigureAwait(false);
+            attempt = secondAttempt with
             {
-                Receipt = attempt.Receipt ?? again.Receipt,
-                Proof = attempt.Proof ?? again.Proof,
-                Failure = again.Failure ?? attempt.Failure,
+                Receipt = attempt.Receipt ?? secondAttempt.Receipt,
+                SignedReceipt = attempt.SignedReceipt ?? secondAttempt.SignedReceipt,
+                Failure = secondAttempt.Failure ?? attempt.Failure,
             };
         }
 
-        Services.Paid(provider, name, new ToolPrice(price));
+        Services.RecordPaidPrice(provider, name, new ToolPrice(price));
         ReportOutcome(attempt, payment.Cost);
-        answer(await CommitPaidAsync(attempt, await TakeRefundAsync(key, attempt.Outcome).ConfigureAwait(false) ?? payment).ConfigureAwait(false));
+        respond(await CommitPaidAsync(attempt, await ApplyRefundAsync(key, attempt.Outcome).ConfigureAwait(false) ?? payment).ConfigureAwait(false));
     }
 
     /// <summary>Applies the provider's refund for a failed call to the channel. Returns null if there is no valid refund.</summary>
-    private async Task<PaymentStatus?> TakeRefundAsync(ChannelKey key, ToolOutcome? outcome)
+    private async Task<PaymentStatus?> ApplyRefundAsync(ChannelKey key, ToolOutcome? outcome)
     {
         if (outcome is not { Ok: false, Refund: { IsEmpty: false } refund })
         {
             return null;
         }
 
-        var take = new PayerChannelCommands.ApplyRefund(key, RequestId, refund.ToByteArray(), Command.SessionId);
-        return await Services.AskChannelAsync(take).ConfigureAwait(false) is PaymentStatus { Outcome: PaymentOutcome.Accepted } refunded ? refunded : null;
+        var applyRefund = new PayerChannelCommands.ApplyRefund(key, RequestId, refund.ToByteArray(), Command.SessionId);
+        return await Services.AskChannelAsync(applyRefund).ConfigureAwait(false) is PaymentStatus { Outcome: PaymentOutcome.Accepted } refunded ? refunded : null;
     }
 
     /// <summary>
     /// Commits a paid call to the session. If the call failed without a refund, the payee is queried again later, because the refund may have been lost in
     /// transit.
     /// </summary>
-    private async Task<object> CommitPaidAsync(RemoteAttempt attempt, PaymentStatus payment)
+    private async Task<object> CommitPaidAsync(RemoteCallAttempt attempt, PaymentStatus payment)
     {
-        var (run, back) = (attempt.Outcome is { } outcome ? ToolRun.Of(outcome) : Lost(attempt), payment.Refunded);
-        run = back.IsZero ? run : run with { Error = $"{run.Error} {back} was refunded." };
-        var committed = await CommitAsync(run, payment.Cost, attempt.Receipt, mayBeRefunded: !run.Ok && back.IsZero, isLost: attempt.Outcome is null)
+        var (run, refundedAmount) = (attempt.Outcome is { } outcome ? ToolRunResult.FromOutcome(outcome) : CreateLostResult(attempt), payment.Refunded);
+        run = refundedAmount.IsZero ? run : run with { Error = $"{run.Error} {refundedAmount} was refunded." };
+        var committed = await CommitAsync(run, payment.Cost, attempt.Receipt, mayBeRefunded: !run.Ok && refundedAmount.IsZero, isLost: attempt.Outcome is null)
             .ConfigureAwait(false);
-        return committed is InvocationResult result ? result with { Refunded = back } : committed;
+        return committed is InvocationResult result ? result with { Refunded = refundedAmount } : committed;
     }
 
     /// <summary>Reads the provider's current terms so that the payment can be retried, at most once per call. Returns null if a retry would not help.</summary>
     /// <param name="price">The price used in the failed attempt.</param>
-    /// <param name="maySame">
+    /// <param name="allowSamePrice">
     /// Whether a retry at the same price can succeed. True when the channel has learned of payments missing from its journal, for example after a restore from
     /// backup.
     /// </param>
     /// <param name="deadline">Canceled at the call's deadline.</param>
-    private async Task<(Amount Price, PaymentTerms Terms, IdentityBinding Binding)?> NewTermsAsync(Amount price, bool maySame, CancellationToken deadline)
+    private async Task<(Amount Price, PaymentTerms Terms, IdentityBinding Binding)?> RefreshTermsAsync(Amount price, bool allowSamePrice, CancellationToken deadline)
     {
-        if (_hasAskedAgain)
+        if (_hasRefreshedTerms)
         {
             return null;
         }
 
-        _hasAskedAgain = true;
-        var record = await Services.RecordAsync(provider, name, deadline).ConfigureAwait(false);
+        _hasRefreshedTerms = true;
+        var record = await Services.GetCapabilityRecordAsync(provider, name, deadline).ConfigureAwait(false);
         return
-            record?.Find(name) is { Streams: false, Price: { IsZero: false } now }
-            && (maySame || now != price)
+            record?.Find(name) is { Streams: false, Price: { IsZero: false } currentPrice }
+            && (allowSamePrice || currentPrice != price)
             && record is { Payment: { } terms, Binding: { } binding }
-            ? (now, terms, binding)
+            ? (currentPrice, terms, binding)
             : null;
     }
 
-    protected override async Task<object> FindAnswerAsync(IdempotencyLookupResult known, CancellationToken deadline)
+    protected override async Task<object> FetchEarlierResultAsync(IdempotencyLookupResult earlierCall, CancellationToken deadline)
     {
-        ChannelKey? paidOver = known.ChannelKey is { } channel ? ChannelKey.Parse(channel) : null;
+        ChannelKey? paymentChannel = earlierCall.ChannelKey is { } channel ? ChannelKey.Parse(channel) : null;
         Voucher? voucher = null;
-        if (known is { ChannelKey: null, Result: not null })
+        if (earlierCall is { ChannelKey: null, Result: not null })
         {
             // The call finished and was free, so no payment would stop the provider from running it again.
-            return AlreadyServed(known);
+            return AlreadyServed(earlierCall);
         }
 
-        if (paidOver is { } key)
+        if (paymentChannel is { } key)
         {
             if (await Services.AskChannelAsync(new PayerChannelCommands.GetVoucher(key, RequestId)).ConfigureAwait(false) is not VoucherSigned signed)
             {
-                return AlreadyServed(known);
+                return AlreadyServed(earlierCall);
             }
 
             voucher = signed.Voucher;
         }
 
-        var attempt = await AttemptAsync(voucher, known.Amount, deadline, retry: true).ConfigureAwait(false);
+        var attempt = await AttemptAsync(voucher, earlierCall.Amount, deadline, retry: true).ConfigureAwait(false);
         if (attempt.Outcome is { } outcome)
         {
-            var refunded = paidOver is { } paid ? await TakeRefundAsync(paid, outcome).ConfigureAwait(false) : null;
-            var result = ResultOf(ToolRun.Of(outcome), refunded?.Cost ?? known.Cost, attempt.Receipt);
+            var refunded = paymentChannel is { } paid ? await ApplyRefundAsync(paid, outcome).ConfigureAwait(false) : null;
+            var result = CreateResult(ToolRunResult.FromOutcome(outcome), refunded?.Cost ?? earlierCall.Cost, attempt.Receipt);
             return await RestoreAsync(result with { Refunded = refunded?.Refunded ?? default }).ConfigureAwait(false);
         }
 
@@ -308,7 +308,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         {
             return new Refusal(
                 ErrorCodes.Timeout,
-                $"{MadeBefore(known)}, but the provider is busy or shutting down and cannot return the result now. Retry with the same key. "
+                $"{DescribeEarlierCall(earlierCall)}, but the provider is busy or shutting down and cannot return the result now. Retry with the same key. "
                     + $"You will not be charged again."
             );
         }
@@ -316,13 +316,13 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         return attempt.Failure is { } failure
             ? failure with
             {
-                Message = $"{MadeBefore(known)}, but its result could not be retrieved. Retry with the same key. You will not be charged again. {failure.Message}",
+                Message = $"{DescribeEarlierCall(earlierCall)}, but its result could not be retrieved. Retry with the same key. You will not be charged again. {failure.Message}",
             }
-            : AlreadyServed(known);
+            : AlreadyServed(earlierCall);
     }
 
-    private Task<RemoteAttempt> AttemptAsync(Voucher? voucher, Amount price, CancellationToken deadline, bool retry = false) =>
-        RemoteAttempt.MakeAsync(
+    private Task<RemoteCallAttempt> AttemptAsync(Voucher? voucher, Amount price, CancellationToken deadline, bool retry = false) =>
+        RemoteCallAttempt.SendAsync(
             Services.Peer.Rpc,
             provider,
             new ToolInvocation
@@ -335,22 +335,22 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
                 ToEnd = Command.IdempotencyKey is not null,
             },
             price.Currency,
-            Left,
+            RemainingTime,
             // Report immediately, so that the channel's next voucher does not wait for this tool to finish.
-            () => _reported ??= retry ? null : ReportPaymentAsync(KeyOf(price.Currency), PaymentOutcome.Accepted),
+            () => _paymentReport ??= retry ? null : ReportPaymentAsync(GetChannelKey(price.Currency), PaymentOutcome.Accepted),
             deadline
         );
 
-    private void ReportOutcome(RemoteAttempt attempt, Amount? paid)
+    private void ReportOutcome(RemoteCallAttempt attempt, Amount? paid)
     {
         // A provider that accepts the payment and then refuses the call counts as failed.
-        if ((attempt.WentWell ?? (paid is null ? (bool?)null : false)) is { } ok)
+        if ((attempt.ProviderSucceeded ?? (paid is null ? (bool?)null : false)) is { } ok)
         {
-            Services.Tell(
+            Services.ReportToReputation(
                 new ReputationCommands.CallCompleted(
                     provider.ToString(),
                     ok,
-                    paid is { } cost ? new PaidCall(cost, StartedAt, attempt.Proof) : null,
+                    paid is { } cost ? new PaidCall(cost, StartedAt, attempt.SignedReceipt) : null,
                     Command.SessionId
                 )
             );
@@ -360,18 +360,18 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     private Task<object> ReportPaymentAsync(ChannelKey key, PaymentOutcome outcome) =>
         Services.AskChannelAsync(new PayerChannelCommands.ReportOutcome(key, RequestId, outcome));
 
-    private ToolRun Lost(RemoteAttempt attempt)
+    private ToolRunResult CreateLostResult(RemoteCallAttempt attempt)
     {
-        var why = attempt.WhyNot(NoOutcome);
-        var again = Command.IdempotencyKey is null ? "" : " " + WhatNow;
-        return ToolRun.Failure(why.Code, $"The provider accepted the payment, but the result was lost. {why.Message}{again}");
+        var cause = attempt.ToRefusal(NoResultMessage);
+        var advice = Command.IdempotencyKey is null ? "" : " " + RetryAdvice;
+        return ToolRunResult.Failure(cause.Code, $"The provider accepted the payment, but the result was lost. {cause.Message}{advice}");
     }
 
-    private static Refusal AskedFor(Amount price) =>
+    private static Refusal CreatePaymentRequired(Amount price) =>
         new(ErrorCodes.PaymentRequired, $"The provider requires a payment of {price}. The next trace step shows whether it was paid.");
 
     /// <summary>Returns the price in a payment challenge, or null if the challenge is invalid.</summary>
-    private static Amount? PriceOf(PaymentRequired challenge) =>
+    private static Amount? ParsePrice(PaymentRequired challenge) =>
         challenge is { PriceMicro: > 0 and <= Amount.MaxMicroUnits, Terms: not null, Binding: not null }
         && Currency.TryParse(challenge.Currency, out var currency)
             ? new Amount(challenge.PriceMicro, currency.Value)

@@ -27,22 +27,22 @@ internal sealed class RemoteToolStream(
     IActorRef replyTo
 ) : ToolStreamCall(services, command, requestId, replyTo)
 {
-    private static readonly Refusal NobodyReads = new(ErrorCodes.Timeout, "The client stopped reading the stream.");
+    private static readonly Refusal ReaderGone = new(ErrorCodes.Timeout, "The client stopped reading the stream.");
 
-    private bool _hasAskedAgain;
-    private long _total;
-    private ToolTokens? _last;
+    private bool _hasRefreshedTerms;
+    private long _tokenCount;
+    private ToolTokens? _lastTokens;
     private ulong? _chargedMicro;
 
-    protected override void Answered(object value) => Services.Log.Called(Command.ToolId, value, Elapsed);
+    protected override void OnResponse(object value) => Services.Log.RecordOutbound(Command.ToolId, value, Elapsed);
 
-    protected override async Task CarryOutAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping)
+    protected override async Task ExecuteAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping)
     {
-        var record = await Services.RecordAsync(provider, name, deadline).ConfigureAwait(false);
+        var record = await Services.GetCapabilityRecordAsync(provider, name, deadline).ConfigureAwait(false);
         if (record?.Find(name) is not { } tool)
         {
-            answer(
-                await RefuseTracedAsync(
+            respond(
+                await TraceAndRefuseAsync(
                         new Refusal(ErrorCodes.ToolNotFound, $"Tool '{name}' was not found, or its provider is unreachable. Discover the tool again.")
                     )
                     .ConfigureAwait(false)
@@ -50,30 +50,30 @@ internal sealed class RemoteToolStream(
             return;
         }
 
-        var objection =
+        var refusal =
             !tool.Streams ? new Refusal(ErrorCodes.InvalidParams, $"'{name}' is not a streaming tool. Call it with tool.invoke.")
-            : Services.Catalog.Schemas.Check(tool.InputSchema, Command.Params) is { } invalid ? invalid
+            : Services.Catalog.Schemas.Validate(tool.InputSchema, Command.Params) is { } invalid ? invalid
             : tool.Price.Currency != Terms.MaxCost.Currency
                 ? new Refusal(ErrorCodes.InvalidAmount, $"The tool is priced in {tool.Price.Currency}. Specify maxCost in that currency.")
             : null;
-        if (objection is not null)
+        if (refusal is not null)
         {
-            answer(await RefuseTracedAsync(objection).ConfigureAwait(false));
+            respond(await TraceAndRefuseAsync(refusal).ConfigureAwait(false));
             return;
         }
 
         if (tool.Price.IsZero)
         {
-            answer(await StreamFreeAsync(tool, deadline).ConfigureAwait(false));
+            respond(await StreamFreeAsync(tool, deadline).ConfigureAwait(false));
         }
         else if (record is { Payment: { } terms, Binding: { } binding })
         {
-            await StreamPaidAsync(tool, terms, binding, answer, deadline, stopping).ConfigureAwait(false);
+            await StreamPaidAsync(tool, terms, binding, respond, deadline, stopping).ConfigureAwait(false);
         }
         else
         {
-            answer(
-                await RefuseTracedAsync(new Refusal(ErrorCodes.PaymentRequired, "The provider's capability record has no payment terms. Discover the tool again."))
+            respond(
+                await TraceAndRefuseAsync(new Refusal(ErrorCodes.PaymentRequired, "The provider's capability record has no payment terms. Discover the tool again."))
                     .ConfigureAwait(false)
             );
         }
@@ -100,46 +100,46 @@ internal sealed class RemoteToolStream(
             )
             .ConfigureAwait(false);
         ReportOutcome(error, free, receipt: null);
-        return _total == 0 && error is not null
+        return _tokenCount == 0 && error is not null
             ? await ReleaseAsync(error).ConfigureAwait(false)
-            : await CommitStreamAsync(Text(error), free).ConfigureAwait(false);
+            : await CommitStreamAsync(FormatError(error), free).ConfigureAwait(false);
     }
 
     private async Task StreamPaidAsync(
         ToolDefinition tool,
         PaymentTerms terms,
         IdentityBinding binding,
-        Action<object> answer,
+        Action<object> respond,
         CancellationToken deadline,
         CancellationToken stopping
     )
     {
         var price = ToolPrice.From(tool);
-        if (Services.Objection(provider, name, price, Command.MaxPrice) is { } objection)
+        if (Services.ValidatePrice(provider, name, price, Command.MaxPrice) is { } refusal)
         {
-            answer(await RefuseTracedAsync(objection).ConfigureAwait(false));
+            respond(await TraceAndRefuseAsync(refusal).ConfigureAwait(false));
             return;
         }
 
         var key = new ChannelKey(provider.ToString(), tool.Price.Currency);
         if (await ReserveAsync(Terms.MaxCost, key.ToString()).ConfigureAwait(false) is { } refused)
         {
-            answer(refused);
+            respond(refused);
             return;
         }
 
         using var payment = new StreamPayment(Services, key, RequestId, provider, tool, Terms);
-        var begun = await payment.BeginAsync(terms, binding).ConfigureAwait(false);
-        if (begun is not VoucherSigned signed)
+        var firstVoucherReply = await payment.BeginAsync(terms, binding).ConfigureAwait(false);
+        if (firstVoucherReply is not VoucherSigned signed)
         {
-            if (begun is Refusal { Code: ErrorCodes.PaymentPending })
+            if (firstVoucherReply is Refusal { Code: ErrorCodes.PaymentPending })
             {
                 // A voucher may have been signed, but it was never sent.
                 await Services.AskChannelAsync(new PayerChannelCommands.ReportOutcome(key, RequestId, PaymentOutcome.Refused)).ConfigureAwait(false);
             }
 
-            answer(
-                await ReleaseAsync(begun as Refusal ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {begun.GetType().Name}."))
+            respond(
+                await ReleaseAsync(firstVoucherReply as Refusal ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {firstVoucherReply.GetType().Name}."))
                     .ConfigureAwait(false)
             );
             return;
@@ -151,7 +151,7 @@ internal sealed class RemoteToolStream(
             Tool = name,
             Params = Command.Params,
             Voucher = signed.Voucher,
-            LimitMicro = payment.Allowed.MicroUnits,
+            LimitMicro = payment.AuthorizedAmount.MicroUnits,
             Agreed = ToolDescriptors.ToWire(price),
         };
         var error = await ReadAsync(request, tool, payment, deadline).ConfigureAwait(false);
@@ -164,44 +164,44 @@ internal sealed class RemoteToolStream(
                     ? new MeteringCommands.EndStream(
                         key,
                         RequestId,
-                        new Amount(Math.Min(Math.Max(charged, tool.GetCost(_total).MicroUnits), payment.Allowed.MicroUnits), tool.Price.Currency)
+                        new Amount(Math.Min(Math.Max(charged, tool.GetCost(_tokenCount).MicroUnits), payment.AuthorizedAmount.MicroUnits), tool.Price.Currency)
                     )
                     : new PayerChannelCommands.ReportOutcome(key, RequestId, PaymentOutcome.Unknown)
             )
             .ConfigureAwait(false);
         if (status is PaymentStatus { Outcome: not PaymentOutcome.Unknown } known)
         {
-            if (error is { Code: ErrorCodes.PriceChanged } && known.Cost.IsZero && !_hasAskedAgain)
+            if (error is { Code: ErrorCodes.PriceChanged } && known.Cost.IsZero && !_hasRefreshedTerms)
             {
                 // Retry once. The provider's record is fetched again and has the current price.
-                _hasAskedAgain = true;
+                _hasRefreshedTerms = true;
                 _chargedMicro = null;
                 await ReleaseAsync(error).ConfigureAwait(false);
-                BeginAnew();
-                await CarryOutAsync(answer, deadline, stopping).ConfigureAwait(false);
+                RenewRequestId();
+                await ExecuteAsync(respond, deadline, stopping).ConfigureAwait(false);
                 return;
             }
 
             if (!known.Cost.IsZero)
             {
-                Services.Paid(provider, name, price);
+                Services.RecordPaidPrice(provider, name, price);
             }
 
-            ReportOutcome(error, known.Cost, payment.Receipts.Best);
-            answer(await CommitStreamAsync(Text(error), known.Cost, ReceiptOf(signed.Voucher, known.Cost)).ConfigureAwait(false));
+            ReportOutcome(error, known.Cost, payment.Receipts.Highest);
+            respond(await CommitStreamAsync(FormatError(error), known.Cost, CreateReceipt(signed.Voucher, known.Cost)).ConfigureAwait(false));
             return;
         }
 
-        answer(
+        respond(
             new Refusal(
                 ErrorCodes.PaymentPending,
-                $"The stream was interrupted after {_total} tokens, and the amount charged is unknown. "
+                $"The stream was interrupted after {_tokenCount} tokens, and the amount charged is unknown. "
                     + $"{Terms.MaxCost} stays reserved until the provider can be reached. {error?.Message}"
             )
         );
-        var (cost, receipt) = ((await ResolveLaterAsync(key, stopping).ConfigureAwait(false)).Cost, payment.Receipts.Best);
+        var (cost, receipt) = ((await PollPaymentOutcomeAsync(key, stopping).ConfigureAwait(false)).Cost, payment.Receipts.Highest);
         ReportOutcome(error, cost, receipt);
-        await CommitStreamAsync(Text(error), cost).ConfigureAwait(false);
+        await CommitStreamAsync(FormatError(error), cost).ConfigureAwait(false);
     }
 
     /// <summary>Reads the stream to its end. Returns the error that ended the stream, or null on success.</summary>
@@ -210,32 +210,32 @@ internal sealed class RemoteToolStream(
         try
         {
             await foreach (
-                var bytes in Services.Peer.Rpc.CallAsync(provider, RpcMethods.ToolStream, request.ToByteArray(), Left, deadline).ConfigureAwait(false)
+                var bytes in Services.Peer.Rpc.CallAsync(provider, RpcMethods.ToolStream, request.ToByteArray(), RemainingTime, deadline).ConfigureAwait(false)
             )
             {
                 var frame = ToolStreamFrame.Parser.ParseFrom(bytes.Span);
                 switch (frame.FrameCase)
                 {
                     case ToolStreamFrame.FrameOneofCase.Tokens:
-                        if (await TakeAsync(frame.Tokens, tool, payment, deadline).ConfigureAwait(false) is { } broken)
+                        if (await HandleTokensAsync(frame.Tokens, tool, payment, deadline).ConfigureAwait(false) is { } broken)
                         {
                             return broken;
                         }
 
                         break;
-                    case ToolStreamFrame.FrameOneofCase.VoucherNeeded when payment is not null && frame.VoucherNeeded.LimitMicro > payment.Allowed.MicroUnits:
-                        payment.Receipts.Offer(frame.VoucherNeeded.ServiceReceipt);
+                    case ToolStreamFrame.FrameOneofCase.VoucherNeeded when payment is not null && frame.VoucherNeeded.LimitMicro > payment.AuthorizedAmount.MicroUnits:
+                        payment.Receipts.Add(frame.VoucherNeeded.ServiceReceipt);
                         return new Refusal(ErrorCodes.BudgetExceeded, $"The stream reached its maxCost of {Terms.MaxCost}. Increase maxCost for the next stream.");
                     case ToolStreamFrame.FrameOneofCase.Ended:
                         _chargedMicro = frame.Ended.CostMicro;
-                        payment?.Receipts.Offer(frame.Ended.ServiceReceipt);
-                        return frame.Ended.Ok ? null : FailureOf(Cut(frame.Ended.Error));
+                        payment?.Receipts.Add(frame.Ended.ServiceReceipt);
+                        return frame.Ended.Ok ? null : ParseToolError(Truncate(frame.Ended.Error));
                     case ToolStreamFrame.FrameOneofCase.Refused:
                         _chargedMicro = 0;
-                        Services.Store.Forget(provider);
-                        return new Refusal(frame.Refused.Code.Length is > 0 and <= 64 ? frame.Refused.Code : ErrorCodes.ToolFailed, Cut(frame.Refused.Message));
+                        Services.Store.Remove(provider);
+                        return new Refusal(frame.Refused.Code.Length is > 0 and <= 64 ? frame.Refused.Code : ErrorCodes.ToolFailed, Truncate(frame.Refused.Message));
                     case ToolStreamFrame.FrameOneofCase.PaymentRequired:
-                        Services.Store.Forget(provider);
+                        Services.Store.Remove(provider);
                         return new Refusal(ErrorCodes.PaymentRequired, "The provider requires a payment that its capability record does not list. Discover the tool again.");
                     default:
                         // Either the requested vouchers are already in flight, or the frame is from a later protocol version.
@@ -259,19 +259,19 @@ internal sealed class RemoteToolStream(
         }
     }
 
-    private async Task<Refusal?> TakeAsync(ToolTokens tokens, ToolDefinition tool, StreamPayment? payment, CancellationToken deadline)
+    private async Task<Refusal?> HandleTokensAsync(ToolTokens tokens, ToolDefinition tool, StreamPayment? payment, CancellationToken deadline)
     {
-        (_total, _last) = (_total + tokens.Texts.Count, tokens);
+        (_tokenCount, _lastTokens) = (_tokenCount + tokens.Texts.Count, tokens);
         if (payment is not null)
         {
-            await payment.PayAheadAsync(_total, deadline).ConfigureAwait(false);
+            await payment.PayAheadAsync(_tokenCount, deadline).ConfigureAwait(false);
             if (payment.Failure is { } failure)
             {
                 return failure;
             }
         }
 
-        return await DeliverAsync(tokens.Texts, _total, tool.GetCost(_total), deadline).ConfigureAwait(false) ? null : NobodyReads;
+        return await DeliverAsync(tokens.Texts, _tokenCount, tool.GetCost(_tokenCount), deadline).ConfigureAwait(false) ? null : ReaderGone;
     }
 
     /// <summary>
@@ -282,18 +282,18 @@ internal sealed class RemoteToolStream(
     {
         var broken =
             error is not null
-            && !ReferenceEquals(error, NobodyReads)
+            && !ReferenceEquals(error, ReaderGone)
             && error.Code is ErrorCodes.Timeout or ErrorCodes.PeerUnreachable or ErrorCodes.ToolFailed;
-        if (broken || _total > 0 || !cost.IsZero || error is null)
+        if (broken || _tokenCount > 0 || !cost.IsZero || error is null)
         {
             var paid = cost.IsZero ? null : new PaidCall(cost, StartedAt, receipt, IsStream: true);
-            Services.Tell(new ReputationCommands.CallCompleted(provider.ToString(), !broken && (_total > 0 || cost.IsZero), paid, Command.SessionId));
+            Services.ReportToReputation(new ReputationCommands.CallCompleted(provider.ToString(), !broken && (_tokenCount > 0 || cost.IsZero), paid, Command.SessionId));
         }
     }
 
     /// <summary>Creates a receipt from the channel balances in the last token frame. Returns null if nothing was paid or the balances are invalid.</summary>
-    private PaymentReceipt? ReceiptOf(Voucher first, Amount cost) =>
-        cost.IsZero || _last is not { AcceptedMicro: <= Amount.MaxMicroUnits } last || last.SpentMicro > last.AcceptedMicro
+    private PaymentReceipt? CreateReceipt(Voucher first, Amount cost) =>
+        cost.IsZero || _lastTokens is not { AcceptedMicro: <= Amount.MaxMicroUnits } last || last.SpentMicro > last.AcceptedMicro
             ? null
             : new PaymentReceipt(
                 ChannelIds.ToId(first.ChannelId.Span),
@@ -303,12 +303,12 @@ internal sealed class RemoteToolStream(
             );
 
     /// <summary>Converts a tool's error string, which starts with an error code, to a refusal.</summary>
-    private static Refusal FailureOf(string error) =>
+    private static Refusal ParseToolError(string error) =>
         error.StartsWith($"{ErrorCodes.ToolFailed}: ", StringComparison.Ordinal)
             ? new Refusal(ErrorCodes.ToolFailed, error[(ErrorCodes.ToolFailed.Length + 2)..])
             : new Refusal(ErrorCodes.ToolFailed, error);
 
-    private static string? Text(Refusal? error) => error is null ? null : $"{error.Code}: {error.Message}";
+    private static string? FormatError(Refusal? error) => error is null ? null : $"{error.Code}: {error.Message}";
 
-    private static string Cut(string text) => Truncation.ToLength(text, 2000);
+    private static string Truncate(string text) => Truncation.ToLength(text, 2000);
 }

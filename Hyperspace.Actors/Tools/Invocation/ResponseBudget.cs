@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal sealed class ResponseBudget(long maxBytes = 256 * 1024 * 1024, long maxBytesPerCaller = 64 * 1024 * 1024)
 {
     /// <summary>The minimum size of a tracked response, in bytes.</summary>
-    public const int Large = 64 * 1024;
+    public const int LargeThresholdBytes = 64 * 1024;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, long> _callers = new(StringComparer.Ordinal);
@@ -23,15 +23,15 @@ internal sealed class ResponseBudget(long maxBytes = 256 * 1024 * 1024, long max
     }
 
     /// <summary>Counts a response against the budget until the returned object is disposed. Returns null if the response is too small to track.</summary>
-    public IDisposable? Count(string caller, int bytes)
+    public IDisposable? Track(string caller, int bytes)
     {
-        if (bytes < Large)
+        if (bytes < LargeThresholdBytes)
         {
             return null;
         }
 
         Add(caller, bytes);
-        return new Counted(this, caller, bytes);
+        return new TrackedResponse(this, caller, bytes);
     }
 
     private void Add(string caller, long bytes)
@@ -46,7 +46,7 @@ internal sealed class ResponseBudget(long maxBytes = 256 * 1024 * 1024, long max
         }
     }
 
-    private sealed class Counted(ResponseBudget owner, string caller, long bytes) : IDisposable
+    private sealed class TrackedResponse(ResponseBudget owner, string caller, long bytes) : IDisposable
     {
         private long _bytes = bytes;
 

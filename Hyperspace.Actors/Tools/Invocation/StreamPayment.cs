@@ -30,20 +30,20 @@ internal sealed class StreamPayment(
 ) : IDisposable
 {
     // Each voucher is an RPC call that completes after the provider has persisted the voucher.
-    private const int MaxOnTheWay = 32;
+    private const int MaxVouchersInFlight = 32;
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(20);
-    private readonly SemaphoreSlim _onTheWay = new(MaxOnTheWay);
-    private readonly List<Task> _sending = [];
+    private readonly SemaphoreSlim _voucherSlots = new(MaxVouchersInFlight);
+    private readonly List<Task> _pendingSends = [];
     private long _paidTokens;
 
     /// <summary>The total amount that the vouchers signed so far authorize for the stream.</summary>
-    public Amount Allowed { get; private set; } = Amount.Zero(tool.Price.Currency);
+    public Amount AuthorizedAmount { get; private set; } = Amount.Zero(tool.Price.Currency);
 
     /// <summary>The provider's receipts.</summary>
     public StreamReceipts Receipts { get; } = new(provider, new(services.Catalog.Self.ToString()), requestId, terms.MaxCost, services.Peer.Time);
 
     /// <summary>The number of vouchers signed, including the first.</summary>
-    public long Vouchers { get; private set; }
+    public long VoucherCount { get; private set; }
 
     /// <summary>The reason that a voucher failed, or null if none failed. The stream cannot continue after a failure.</summary>
     public Refusal? Failure { get; private set; }
@@ -51,7 +51,7 @@ internal sealed class StreamPayment(
     /// <summary>Opens the channel if necessary and signs the first voucher. Returns a <see cref="Refusal"/> if no voucher was signed.</summary>
     public async Task<object> BeginAsync(PaymentTerms payment, IdentityBinding binding)
     {
-        _paidTokens = Payable(terms.TokensAhead);
+        _paidTokens = GetAffordableTokens(terms.TokensAhead);
         var first = tool.GetCost(_paidTokens);
         if (first.IsZero)
         {
@@ -61,43 +61,43 @@ internal sealed class StreamPayment(
         var signed = await services
             .AskChannelAsync(new PayerChannelCommands.Pay(channelKey, requestId, first, payment, binding, terms.SessionId, IsStream: true))
             .ConfigureAwait(false);
-        (Allowed, Vouchers) = (first, 1);
+        (AuthorizedAmount, VoucherCount) = (first, 1);
         return signed;
     }
 
     /// <summary>Signs and sends vouchers to keep the payment ahead of the received tokens.</summary>
     public async Task PayAheadAsync(long received, CancellationToken cancellationToken)
     {
-        var target = Payable(received + terms.TokensAhead);
+        var target = GetAffordableTokens(received + terms.TokensAhead);
         while (Failure is null && (target - _paidTokens >= terms.TokensPerVoucher || (target > _paidTokens && target < received + terms.TokensAhead)))
         {
             var next = Math.Min(target, _paidTokens + terms.TokensPerVoucher);
             var cost = tool.GetCost(next);
             _paidTokens = next;
-            if (cost == Allowed)
+            if (cost == AuthorizedAmount)
             {
                 continue;
             }
 
-            var by = cost - Allowed;
-            Allowed = cost;
-            await _onTheWay.WaitAsync(cancellationToken).ConfigureAwait(false);
-            Vouchers++;
-            _sending.RemoveAll(sent => sent.IsCompletedSuccessfully);
-            _sending.Add(RaiseAsync(by));
+            var increment = cost - AuthorizedAmount;
+            AuthorizedAmount = cost;
+            await _voucherSlots.WaitAsync(cancellationToken).ConfigureAwait(false);
+            VoucherCount++;
+            _pendingSends.RemoveAll(sent => sent.IsCompletedSuccessfully);
+            _pendingSends.Add(SendVoucherAsync(increment));
         }
     }
 
     /// <summary>Waits for all in-flight vouchers.</summary>
-    public Task EndAsync() => Task.WhenAll(_sending);
+    public Task EndAsync() => Task.WhenAll(_pendingSends);
 
-    public void Dispose() => _onTheWay.Dispose();
+    public void Dispose() => _voucherSlots.Dispose();
 
-    private async Task RaiseAsync(Amount by)
+    private async Task SendVoucherAsync(Amount increment)
     {
         try
         {
-            if (await services.AskChannelAsync(new MeteringCommands.Raise(channelKey, requestId, by)).ConfigureAwait(false) is not VoucherSigned signed)
+            if (await services.AskChannelAsync(new MeteringCommands.Raise(channelKey, requestId, increment)).ConfigureAwait(false) is not VoucherSigned signed)
             {
                 Failure ??= new Refusal(ErrorCodes.PaymentInsufficient, "The payment channel could not sign another voucher for this stream.");
                 return;
@@ -109,9 +109,9 @@ internal sealed class StreamPayment(
                 Voucher = signed.Voucher,
                 LimitMicro = signed.Price.MicroUnits,
             };
-            var answer = await services.Peer.Rpc.CallUnaryAsync(provider, RpcMethods.ToolStreamPay, payment.ToByteArray(), SendTimeout).ConfigureAwait(false);
-            var reply = VoucherPaymentReply.Parser.ParseFrom(answer.Span);
-            Receipts.Offer(reply.Accepted?.ServiceReceipt ?? ByteString.Empty);
+            var responseBytes = await services.Peer.Rpc.CallUnaryAsync(provider, RpcMethods.ToolStreamPay, payment.ToByteArray(), SendTimeout).ConfigureAwait(false);
+            var reply = VoucherPaymentReply.Parser.ParseFrom(responseBytes.Span);
+            Receipts.Add(reply.Accepted?.ServiceReceipt ?? ByteString.Empty);
             if (reply.Accepted is null && reply.RefusedCode != ErrorCodes.Conflict)
             {
                 // Conflicts are ignored: the stream ended while the voucher was in flight, and its frames report the outcome.
@@ -127,7 +127,7 @@ internal sealed class StreamPayment(
         }
         finally
         {
-            _onTheWay.Release();
+            _voucherSlots.Release();
         }
     }
 
@@ -135,7 +135,7 @@ internal sealed class StreamPayment(
     /// Returns the largest token count, up to <paramref name="tokens"/>, whose cost is within the stream's maximum. The result is never less than the number of
     /// tokens already paid for.
     /// </summary>
-    private long Payable(long tokens)
+    private long GetAffordableTokens(long tokens)
     {
         var (low, high) = (_paidTokens, Math.Max(_paidTokens, tokens));
         while (low < high)

@@ -13,28 +13,28 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// <param name="payee">The provider that is paid.</param>
 /// <param name="payer">The payer.</param>
 /// <param name="requestId">The stream's request id.</param>
-/// <param name="most">The stream's maximum cost. A receipt for a higher amount is invalid.</param>
+/// <param name="maxCost">The stream's maximum cost. A receipt for a higher amount is invalid.</param>
 /// <param name="time">The time provider.</param>
-internal sealed class StreamReceipts(PeerId payee, PayerId payer, string requestId, Amount most, TimeProvider time)
+internal sealed class StreamReceipts(PeerId payee, PayerId payer, string requestId, Amount maxCost, TimeProvider time)
 {
     private readonly string _payee = payee.ToString();
     private readonly Lock _gate = new();
-    private VerifiedReceipt? _best;
+    private VerifiedReceipt? _highest;
 
     /// <summary>The signed receipt with the highest amount, or null if no valid receipt has arrived.</summary>
-    public byte[]? Best
+    public byte[]? Highest
     {
         get
         {
             lock (_gate)
             {
-                return _best?.Bytes.ToArray();
+                return _highest?.Bytes.ToArray();
             }
         }
     }
 
     /// <summary>Validates a receipt from the provider and stores it if it has the highest amount so far. Empty input is ignored.</summary>
-    public void Offer(ByteString sent)
+    public void Add(ByteString sent)
     {
         var now = time.GetUtcNow();
         if (
@@ -44,8 +44,8 @@ internal sealed class StreamReceipts(PeerId payee, PayerId payer, string request
             || receipt.Payee != _payee
             || receipt.Content.Payer != payer.Value
             || receipt.Content.RequestId != requestId
-            || receipt.Content.AmountMicro > most.MicroUnits
-            || receipt.Content.Currency != most.Currency.ToString()
+            || receipt.Content.AmountMicro > maxCost.MicroUnits
+            || receipt.Content.Currency != maxCost.Currency.ToString()
         )
         {
             return;
@@ -53,7 +53,7 @@ internal sealed class StreamReceipts(PeerId payee, PayerId payer, string request
 
         lock (_gate)
         {
-            _best = _best is null || receipt.Content.AmountMicro > _best.Content.AmountMicro ? receipt : _best;
+            _highest = _highest is null || receipt.Content.AmountMicro > _highest.Content.AmountMicro ? receipt : _highest;
         }
     }
 }

@@ -18,15 +18,15 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// </summary>
 internal abstract partial class ToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId)
 {
-    private const int TraceCharacters = 16 * 1024;
-    private static readonly TimeSpan FirstResolve = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LastResolve = TimeSpan.FromMinutes(5);
+    private const int MaxTraceLength = 16 * 1024;
+    private static readonly TimeSpan InitialResolveBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxResolveBackoff = TimeSpan.FromMinutes(5);
     private readonly DateTimeOffset _startedAt = services.Peer.Time.GetUtcNow();
     private readonly long _started = services.Peer.Time.GetTimestamp();
 
     // In a cluster, pins the paying channel to its current process.
-    private IDisposable? _channel;
-    private string? _reserved;
+    private IDisposable? _channelPin;
+    private string? _reservationId;
 
     protected InvocationServices Services => services;
 
@@ -40,40 +40,40 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
 
     protected TimeSpan Elapsed => services.Peer.Time.GetElapsedTime(_started);
 
-    protected TimeSpan Left => command.Timeout - Elapsed;
+    protected TimeSpan RemainingTime => command.Timeout - Elapsed;
 
     /// <summary>Generates a unique request id.</summary>
     public static string NewRequestId() => Guid.CreateVersion7().ToString("N");
 
     /// <summary>Creates a local or remote call for a command, or returns a refusal if the command is invalid.</summary>
-    public static (ToolCall? Call, Refusal? Refusal) Of(InvocationServices services, ToolCommands.Invoke command, string requestId) =>
-        Of(services, command.ToolId, command.Timeout, (provider, name) =>
+    public static (ToolCall? Call, Refusal? Refusal) Create(InvocationServices services, ToolCommands.Invoke command, string requestId) =>
+        Create(services, command.ToolId, command.Timeout, (provider, name) =>
             provider == services.Catalog.Self
                 ? new LocalToolCall(services, command, requestId, name)
                 : new RemoteToolCall(services, command, requestId, provider, name)
         );
 
     /// <summary>Validates the tool id and timeout, then creates the call. Returns a refusal if either value is invalid.</summary>
-    protected static (ToolCall? Call, Refusal? Refusal) Of(InvocationServices services, ToolId toolId, TimeSpan timeout, Func<PeerId, string, ToolCall> make)
+    protected static (ToolCall? Call, Refusal? Refusal) Create(InvocationServices services, ToolId toolId, TimeSpan timeout, Func<PeerId, string, ToolCall> createCall)
     {
-        if (ToolRules.Parse(toolId) is not var (provider, name))
+        if (ToolValidation.ParseId(toolId) is not var (provider, name))
         {
             return (null, new Refusal(ErrorCodes.ToolNotFound, "Invalid toolId: expected {peerId}/{name}, as returned by tool.discover."));
         }
 
         return timeout <= TimeSpan.Zero || timeout > TimeSpan.FromMinutes(10)
             ? (null, new Refusal(ErrorCodes.InvalidParams, "timeoutMs must be between 1 and 600000."))
-            : (make(provider, name), null);
+            : (createCall(provider, name), null);
     }
 
     /// <summary>
-    /// Executes the call and invokes <paramref name="answer"/> once with an <see cref="InvocationResult"/> or a <see cref="Refusal"/>. The task may continue
+    /// Executes the call and invokes <paramref name="respond"/> once with an <see cref="InvocationResult"/> or a <see cref="Refusal"/>. The task may continue
     /// afterward to resolve a payment whose outcome is unknown.
     /// </summary>
-    /// <param name="answer">Receives the result.</param>
+    /// <param name="respond">Receives the result.</param>
     /// <param name="deadline">Canceled when the command times out.</param>
     /// <param name="stopping">Canceled when this peer shuts down.</param>
-    public async Task RunAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping)
+    public async Task RunAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping)
     {
         var tool = command.ToolId.Value[(command.ToolId.Value.IndexOf('/', StringComparison.Ordinal) + 1)..];
         var activity = PeerTelemetry.StartTool(tool, command.Traceparent);
@@ -81,17 +81,17 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         try
         {
             await (
-                command.IdempotencyKey is { } key ? RunOnceAsync(key, Answer, deadline, stopping) : CarryOutAsync(Answer, deadline, stopping)
+                command.IdempotencyKey is { } key ? RunIdempotentAsync(key, RecordAndRespond, deadline, stopping) : ExecuteAsync(RecordAndRespond, deadline, stopping)
             ).ConfigureAwait(false);
         }
         finally
         {
-            services.Cluster?.RunningCalls.TryRemove(_reserved ?? "", out _);
-            _channel?.Dispose();
+            services.Cluster?.RunningCalls.TryRemove(_reservationId ?? "", out _);
+            _channelPin?.Dispose();
             activity?.Dispose();
         }
 
-        void Answer(object value)
+        void RecordAndRespond(object value)
         {
             var error = value switch
             {
@@ -101,30 +101,30 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             };
             PeerTelemetry.End(activity, error);
             PeerTelemetry.Record(PeerTelemetry.ToolCalls, tool, error, Elapsed);
-            Answered(value);
-            answer(value);
+            OnResponse(value);
+            respond(value);
         }
     }
 
     /// <summary>Called with the call's response just before it is delivered.</summary>
-    protected virtual void Answered(object value) { }
+    protected virtual void OnResponse(object value) { }
 
     /// <inheritdoc cref="RunAsync"/>
-    protected abstract Task CarryOutAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping);
+    protected abstract Task ExecuteAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping);
 
     /// <summary>
     /// Assigns a new request id so that the call can reserve and pay a different amount. The previous reservation must have been released without payment.
     /// </summary>
-    protected void BeginAnew() => RequestId = NewRequestId();
+    protected void RenewRequestId() => RequestId = NewRequestId();
 
     /// <summary>Reserves an amount in the session's budget. Returns null on success, or the session's refusal.</summary>
     protected async Task<Refusal?> ReserveAsync(Amount amount, string? channelKey)
     {
         if (services.Cluster is { } cluster)
         {
-            cluster.RunningCalls.TryRemove(_reserved ?? "", out _);
-            cluster.RunningCalls[_reserved = RequestId] = true;
-            _channel ??= channelKey is null ? null : await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(channelKey, default).ConfigureAwait(false);
+            cluster.RunningCalls.TryRemove(_reservationId ?? "", out _);
+            cluster.RunningCalls[_reservationId = RequestId] = true;
+            _channelPin ??= channelKey is null ? null : await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(channelKey, default).ConfigureAwait(false);
         }
 
         return await services
@@ -137,8 +137,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             .ConfigureAwait(false) switch
         {
             Reserved => null,
-            Refusal { Code: ErrorCodes.Conflict } refusal when command.IdempotencyKey is not null => _overtaken = refusal,
-            Refusal { Code: ErrorCodes.PaymentPending } late => Withdraw(late),
+            Refusal { Code: ErrorCodes.Conflict } refusal when command.IdempotencyKey is not null => _keyConflict = refusal,
+            Refusal { Code: ErrorCodes.PaymentPending } timeoutRefusal => AbandonReservation(timeoutRefusal),
             Refusal refusal => refusal,
             var other => new Refusal(ErrorCodes.Internal, $"Unexpected reply from the session: {other.GetType().Name}."),
         };
@@ -147,15 +147,15 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     /// <summary>
     /// Releases a reservation whose request timed out, because the session may still create it and nothing else would release it. Does not wait for the reply.
     /// </summary>
-    private Refusal Withdraw(Refusal late)
+    private Refusal AbandonReservation(Refusal timeoutRefusal)
     {
-        var step = Step(Amount.Zero(Currency.Usdc), ok: false, $"{late.Code}: {late.Message}", null);
+        var step = CreateTraceStep(Amount.Zero(Currency.Usdc), ok: false, $"{timeoutRefusal.Code}: {timeoutRefusal.Message}", null);
         _ = services.AskSessionAsync(new SessionCommands.Release(command.SessionId, RequestId, step));
-        return late;
+        return timeoutRefusal;
     }
 
     /// <summary>Adds a trace step for a call that failed before any amount was reserved, and returns the refusal.</summary>
-    protected async Task<Refusal> RefuseTracedAsync(Refusal refusal) =>
+    protected async Task<Refusal> TraceAndRefuseAsync(Refusal refusal) =>
         await ReserveAsync(Amount.Zero(Currency.Usdc), channelKey: null).ConfigureAwait(false) ?? await ReleaseAsync(refusal).ConfigureAwait(false);
 
     /// <summary>Releases the reservation and records a failed step.</summary>
@@ -163,8 +163,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     /// <param name="mayHaveRun">Whether the tool was called and its outcome is unknown. If true, the call's idempotency key remains in use.</param>
     protected async Task<Refusal> ReleaseAsync(Refusal refusal, bool mayHaveRun = false)
     {
-        var step = Step(Amount.Zero(Currency.Usdc), ok: false, $"{refusal.Code}: {refusal.Message}", null);
-        await EndAsync(new SessionCommands.Release(command.SessionId, RequestId, step) { MayHaveRun = mayHaveRun }, isFree: true).ConfigureAwait(false);
+        var step = CreateTraceStep(Amount.Zero(Currency.Usdc), ok: false, $"{refusal.Code}: {refusal.Message}", null);
+        await CompleteReservationAsync(new SessionCommands.Release(command.SessionId, RequestId, step) { MayHaveRun = mayHaveRun }, isFree: true).ConfigureAwait(false);
         return refusal;
     }
 
@@ -176,44 +176,44 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     /// Whether the call failed without a refund or its outcome is unknown. If true, the session later queries the payee for a refund.
     /// </param>
     /// <param name="isLost">Whether the call was paid but its result never arrived. A retry with the same idempotency key may still get the result.</param>
-    protected async Task<object> CommitAsync(ToolRun run, Amount cost, PaymentReceipt? receipt, bool mayBeRefunded = false, bool isLost = false)
+    protected async Task<object> CommitAsync(ToolRunResult run, Amount cost, PaymentReceipt? receipt, bool mayBeRefunded = false, bool isLost = false)
     {
-        var result = ResultOf(run, cost, receipt) with { IsLost = isLost };
-        var commit = new SessionCommands.Commit(command.SessionId, RequestId, cost, Step(result))
+        var result = CreateResult(run, cost, receipt) with { IsLost = isLost };
+        var commit = new SessionCommands.Commit(command.SessionId, RequestId, cost, CreateTraceStep(result))
         {
             MayBeRefunded = mayBeRefunded && !cost.IsZero,
-            Result = isLost || command.IdempotencyKey is null ? null : Keep(result),
+            Result = isLost || command.IdempotencyKey is null ? null : CacheResult(result),
         };
 
         // Return the result even if the session could not persist it. The tool ran, and an error would make the caller run it again.
-        return await EndAsync(commit, cost.IsZero).ConfigureAwait(false) is SessionView session ? result with { Session = session } : result;
+        return await CompleteReservationAsync(commit, cost.IsZero).ConfigureAwait(false) is SessionView session ? result with { Session = session } : result;
     }
 
     /// <summary>
     /// Sends a commit or release to the session. A session that has restarted, for example after a failed write, has lost the reservations of free calls. In
     /// that case, this method reserves again and retries.
     /// </summary>
-    private async Task<object> EndAsync(ISessionMessage end, bool isFree)
+    private async Task<object> CompleteReservationAsync(ISessionMessage end, bool isFree)
     {
-        var answer = await services.AskSessionAsync(end).ConfigureAwait(false);
+        var reply = await services.AskSessionAsync(end).ConfigureAwait(false);
         return
-            answer is Refusal { Code: ErrorCodes.Conflict }
+            reply is Refusal { Code: ErrorCodes.Conflict }
             && isFree
             && command.IdempotencyKey is null
             && await ReserveAsync(Amount.Zero(Currency.Usdc), channelKey: null).ConfigureAwait(false) is null
             ? await services.AskSessionAsync(end).ConfigureAwait(false)
-            : answer;
+            : reply;
     }
 
     /// <summary>Converts a tool's result to the call's result.</summary>
-    protected InvocationResult ResultOf(ToolRun run, Amount cost, PaymentReceipt? receipt) =>
-        new(run.Ok, run.Content, run.Structured, run.Error, Elapsed, cost, receipt) { Blocks = run.Blocks, TruncationNote = run.LeftOut };
+    protected InvocationResult CreateResult(ToolRunResult run, Amount cost, PaymentReceipt? receipt) =>
+        new(run.Ok, run.Content, run.Structured, run.Error, Elapsed, cost, receipt) { Blocks = run.Blocks, TruncationNote = run.TruncationNote };
 
     /// <summary>Polls with exponential backoff until the payee reports this request's payment as accepted or refused.</summary>
     /// <exception cref="OperationCanceledException">This peer is shutting down. The session resolves the payment after the restart.</exception>
-    protected async Task<PaymentStatus> ResolveLaterAsync(ChannelKey channelKey, CancellationToken stopping)
+    protected async Task<PaymentStatus> PollPaymentOutcomeAsync(ChannelKey channelKey, CancellationToken stopping)
     {
-        for (var wait = FirstResolve; ; wait = wait * 2 < LastResolve ? wait * 2 : LastResolve)
+        for (var wait = InitialResolveBackoff; ; wait = wait * 2 < MaxResolveBackoff ? wait * 2 : MaxResolveBackoff)
         {
             await Task.Delay(wait, services.Peer.Time, stopping).ConfigureAwait(false);
             var resolve = new PayerChannelCommands.Resolve(channelKey, RequestId) { SessionId = command.SessionId };
@@ -228,13 +228,13 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     /// Finds a local tool with the requested streaming mode, validates the parameters, makes a zero-cost reservation and prepares the runner. Returns the tool,
     /// or a refusal that is also recorded in the trace.
     /// </summary>
-    protected async Task<(RegisteredTool? Tool, Refusal? Refusal)> BeginLocalAsync(string name, bool streams, CancellationToken deadline)
+    protected async Task<(RegisteredTool? Tool, Refusal? Refusal)> PrepareLocalToolAsync(string name, bool streams, CancellationToken deadline)
     {
-        if (services.Catalog.FindOwn(name) is not { } tool || tool.Definition.Streams != streams)
+        if (services.Catalog.FindForLocalCall(name) is not { } tool || tool.Definition.Streams != streams)
         {
             return (
                 null,
-                await RefuseTracedAsync(
+                await TraceAndRefuseAsync(
                         new Refusal(
                             ErrorCodes.ToolNotFound,
                             streams
@@ -246,9 +246,9 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             );
         }
 
-        if (services.Catalog.Schemas.Check(tool.Definition.InputSchema, command.Params) is { } invalid)
+        if (services.Catalog.Schemas.Validate(tool.Definition.InputSchema, command.Params) is { } invalid)
         {
-            return (null, await RefuseTracedAsync(invalid).ConfigureAwait(false));
+            return (null, await TraceAndRefuseAsync(invalid).ConfigureAwait(false));
         }
 
         if (await ReserveAsync(Amount.Zero(tool.Definition.Price.Currency), channelKey: null).ConfigureAwait(false) is { } refused)
@@ -257,7 +257,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         }
 
         return
-            await services.Catalog.Runners.For(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, deadline).ConfigureAwait(false)
+            await services.Catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, deadline).ConfigureAwait(false)
                 is { } unready
             ? (null, await ReleaseAsync(unready).ConfigureAwait(false))
             : (tool, null);
@@ -266,12 +266,12 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     /// <summary>The kind of step to record in the session's trace.</summary>
     protected virtual string StepKind => StepKinds.Tool;
 
-    protected Refusal TimedOut(string what = "The tool") =>
-        new(ErrorCodes.Timeout, $"{what} timed out after {command.Timeout.TotalMilliseconds:0} ms. Increase timeoutMs.");
+    protected Refusal TimedOut(string subject = "The tool") =>
+        new(ErrorCodes.Timeout, $"{subject} timed out after {command.Timeout.TotalMilliseconds:0} ms. Increase timeoutMs.");
 
-    private TraceStep Step(InvocationResult result) => Step(result.Cost, result.Ok, result.Error, result.Content);
+    private TraceStep CreateTraceStep(InvocationResult result) => CreateTraceStep(result.Cost, result.Ok, result.Error, result.Content);
 
-    private TraceStep Step(Amount cost, bool ok, string? error, string? output) =>
+    private TraceStep CreateTraceStep(Amount cost, bool ok, string? error, string? output) =>
         new(
             0,
             StepKind,
@@ -281,7 +281,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             cost,
             ok,
             error,
-            Truncation.ToLength(command.Params, TraceCharacters),
-            output is null ? null : Truncation.ToLength(output, TraceCharacters)
+            Truncation.ToLength(command.Params, MaxTraceLength),
+            output is null ? null : Truncation.ToLength(output, MaxTraceLength)
         );
 }

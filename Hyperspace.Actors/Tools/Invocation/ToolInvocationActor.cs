@@ -12,14 +12,14 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
 {
     // Allows time for the journal writes after a timeout. The tool itself is canceled at the deadline.
-    private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromMilliseconds(500);
 
     private readonly ToolCall _call;
     private readonly IActorRef _replyTo;
     private readonly TimeSpan _timeout;
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _deadline;
-    private bool _answered;
+    private bool _hasResponded;
 
     /// <summary>Creates the actor for one call.</summary>
     public ToolInvocationActor(ToolCall call, IActorRef replyTo, TimeSpan timeout)
@@ -29,14 +29,14 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
         _timeout = timeout;
         _deadline = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         Receive<DeadlinePassed>(_ =>
-            Answer(new Refusal(ErrorCodes.Timeout, $"The call timed out after {_timeout.TotalMilliseconds:0} ms. {_call.WhatNow}"))
+            Respond(new Refusal(ErrorCodes.Timeout, $"The call timed out after {_timeout.TotalMilliseconds:0} ms. {_call.RetryAdvice}"))
         );
         Receive<Ended>(ended =>
         {
             if (ended.Failure is { } failure)
             {
                 Context.GetLogger().Error(failure, "Unhandled exception in a tool call.");
-                Answer(new Refusal(ErrorCodes.Internal, $"The call failed: {failure.Message}"));
+                Respond(new Refusal(ErrorCodes.Internal, $"The call failed: {failure.Message}"));
             }
 
             Context.Stop(Self);
@@ -47,14 +47,14 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
 
     protected override void PreStart()
     {
-        Timers.StartSingleTimer(nameof(DeadlinePassed), DeadlinePassed.Instance, _timeout + Grace);
+        Timers.StartSingleTimer(nameof(DeadlinePassed), DeadlinePassed.Instance, _timeout + GracePeriod);
         _deadline.CancelAfter(_timeout);
-        _call.RunAsync(Answer, _deadline.Token, _stopping.Token).PipeTo(Self, success: () => new Ended(null), failure: e => new Ended(e));
+        _call.RunAsync(Respond, _deadline.Token, _stopping.Token).PipeTo(Self, success: () => new Ended(null), failure: e => new Ended(e));
     }
 
     protected override void PostStop()
     {
-        Answer(new Refusal(ErrorCodes.PeerUnreachable, "This peer is shutting down."));
+        Respond(new Refusal(ErrorCodes.PeerUnreachable, "This peer is shutting down."));
         _stopping.Cancel();
         _deadline.Dispose();
         _stopping.Dispose();
@@ -64,9 +64,9 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
     /// Sends the first response to the caller and ignores later responses. The call invokes this method directly from any thread, which avoids the delay of a
     /// mailbox hop.
     /// </summary>
-    private void Answer(object value)
+    private void Respond(object value)
     {
-        if (!Interlocked.Exchange(ref _answered, true))
+        if (!Interlocked.Exchange(ref _hasResponded, true))
         {
             _replyTo.Tell(value, ActorRefs.NoSender);
         }

@@ -20,7 +20,7 @@ internal sealed partial class ToolInvokeHandler
     {
         try
         {
-            return await outcomes.FindPaidAsync(call, fingerprint).ConfigureAwait(false);
+            return await results.FindPaidAsync(call, fingerprint).ConfigureAwait(false);
         }
         catch (DbException e)
         {
@@ -29,7 +29,7 @@ internal sealed partial class ToolInvokeHandler
     }
 
     /// <summary>Returns the amount already paid for this request on its voucher's channel, or null if the request was not paid.</summary>
-    private async Task<Contracts.Money.Amount?> PaidBeforeAsync(ToolInvocation request) =>
+    private async Task<Contracts.Money.Amount?> GetEarlierPaymentAsync(ToolInvocation request) =>
         request.Voucher is { ChannelId.Length: 32 }
         && registry.TryGet<ActorKeys.PayeeChannels>(out _)
         && await AskChannelAsync(request).ConfigureAwait(false) is PayeeChannelView { RequestPaid: true, RequestCost: var cost }
@@ -53,7 +53,7 @@ internal sealed partial class ToolInvokeHandler
     /// Handles a paid call whose outcome is not stored. Returns a failure with a refund if the run was lost with an earlier process of this peer, or if the
     /// call was already refunded. Returns null if the call was served or no refund is issued.
     /// </summary>
-    private async Task<ToolOutcome?> EndedBeforeAsync(PeerId caller, ToolInvocation request, SignedEnvelope receipt)
+    private async Task<ToolOutcome?> RefundLostCallAsync(PeerId caller, ToolInvocation request, SignedEnvelope receipt)
     {
         if (
             await AskChannelAsync(request).ConfigureAwait(false) is not PayeeChannelView { RequestCost: var paid } view
@@ -68,12 +68,12 @@ internal sealed partial class ToolInvokeHandler
             Ok = false,
             Error = $"{ErrorCodes.ToolFailed}: The call failed, or the provider's process exited before the call finished. The payment was refunded.",
         };
-        var outcome = await GiveBackAsync(caller, request, paid, receipt, lost).ConfigureAwait(false);
+        var outcome = await RefundAsync(caller, request, paid, receipt, lost).ConfigureAwait(false);
         return outcome.Refund.IsEmpty ? null : outcome;
     }
 
     /// <summary>Refunds a failed call and attaches the refund to its outcome. If the refund is refused, appends the reason to the outcome's error.</summary>
-    private async Task<ToolOutcome> GiveBackAsync(
+    private async Task<ToolOutcome> RefundAsync(
         PeerId caller,
         ToolInvocation request,
         Contracts.Money.Amount price,
@@ -95,9 +95,9 @@ internal sealed partial class ToolInvokeHandler
         )
         {
             Tool = request.Tool,
-            Outcome = OutcomeCache.ToKeep(
+            Outcome = ToolResultCache.ToPaidOutcome(
                 new CallKey(caller.ToString(), request.RequestId),
-                OutcomeCache.FingerprintOf(request.Tool, request.Params),
+                ToolResultCache.ComputeFingerprint(request.Tool, request.Params),
                 new ToolOutcome(failed) { Refund = ByteString.CopyFrom(record.Bytes.Span) }
             ),
         };

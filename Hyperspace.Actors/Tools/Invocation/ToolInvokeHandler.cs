@@ -21,59 +21,59 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// persisted, and only once.
 /// </summary>
 internal sealed partial class ToolInvokeHandler(
-    ToolCalls calls,
+    InboundToolCalls calls,
     IReadOnlyActorRegistry registry,
-    OutcomeCache outcomes,
-    PaidRuns paidRuns,
-    PaidRuns freeRuns,
-    ResponseBudget underway
+    ToolResultCache results,
+    InFlightToolRuns paidRuns,
+    InFlightToolRuns freeRuns,
+    ResponseBudget responseBudget
 )
 {
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The paid runs in flight, including runs sold over HTTP.</summary>
-    public PaidRuns PaidRuns => paidRuns;
+    public InFlightToolRuns PaidRuns => paidRuns;
 
     /// <summary>Creates the handler for this process.</summary>
-    public static ToolInvokeHandler Of(
-        ToolCalls calls,
+    public static ToolInvokeHandler Create(
+        InboundToolCalls calls,
         IReadOnlyActorRegistry registry,
-        OutcomeCache outcomes,
-        ResponseBudget underway,
+        ToolResultCache results,
+        ResponseBudget responseBudget,
         TimeProvider time,
         ILoggingAdapter log
     )
     {
-        var (paid, free) = (new PaidRuns(outcomes, time, Defect), new PaidRuns(outcomes, time, Defect, ToolLimits.FreeRuns, arePaid: false));
-        return new ToolInvokeHandler(calls, registry, outcomes, paid, free, underway);
+        var (paid, free) = (new InFlightToolRuns(results, time, LogUnhandledException), new InFlightToolRuns(results, time, LogUnhandledException, ToolLimits.MaxFreeRuns, arePaid: false));
+        return new ToolInvokeHandler(calls, registry, results, paid, free, responseBudget);
 
-        void Defect(Exception defect) => log.Error(defect, "Unhandled exception in a tool while serving an external call");
+        void LogUnhandledException(Exception exception) => log.Error(exception, "Unhandled exception in a tool while serving an external call");
     }
 
     /// <summary>Returns a refusal frame if the peer is shutting down or the response budget is exhausted, or null if the call can proceed.</summary>
-    /// <param name="counted">The result of <see cref="ToolCalls.TryBeginAsync"/>.</param>
-    /// <param name="underway">The budget for responses in flight.</param>
+    /// <param name="callScope">The result of <see cref="InboundToolCalls.TryBeginAsync"/>.</param>
+    /// <param name="responseBudget">The budget for responses in flight.</param>
     /// <param name="caller">The caller's peer id.</param>
-    public static byte[]? Objection(IDisposable? counted, ResponseBudget underway, string caller) =>
-        counted is null ? Refused(ToolCalls.Stopping)
-        : underway.IsFullFor(caller) ? Refused(ErrorCodes.RateLimited, "Too many large responses are still in flight. Read the pending responses, then try again.")
+    public static byte[]? CheckAdmission(IDisposable? callScope, ResponseBudget responseBudget, string caller) =>
+        callScope is null ? Refused(InboundToolCalls.ShuttingDown)
+        : responseBudget.IsFullFor(caller) ? Refused(ErrorCodes.RateLimited, "Too many large responses are still in flight. Read the pending responses, then try again.")
         : null;
 
     /// <summary>Serves <c>tool.invoke</c>.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var request = ToolCalls.Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId);
-        using var counted = await calls.TryBeginAsync(cancellationToken).ConfigureAwait(false);
+        var request = InboundToolCalls.Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId);
+        using var callScope = await calls.TryBeginAsync(cancellationToken).ConfigureAwait(false);
         var caller = call.Caller.ToString();
-        if (Objection(counted, underway, caller) is { } busy)
+        if (CheckAdmission(callScope, responseBudget, caller) is { } busy)
         {
             yield return busy;
             yield break;
         }
 
-        var fingerprint = OutcomeCache.FingerprintOf(request.Tool, request.Params);
+        var fingerprint = ToolResultCache.ComputeFingerprint(request.Tool, request.Params);
         var key = new CallKey(caller, request.RequestId);
-        var (kept, isConflict) = outcomes.Find(key, fingerprint);
+        var (result, isConflict) = results.Find(key, fingerprint);
         if (isConflict)
         {
             yield return Refused(ErrorCodes.Conflict, "This request id was already used for a different call. Use a new request id.");
@@ -84,26 +84,26 @@ internal sealed partial class ToolInvokeHandler(
         if (tool is null)
         {
             // A stored outcome remains valid after the tool is changed or removed.
-            kept ??= await RecallAsync().ConfigureAwait(false);
-            yield return kept is null ? Refused(refusal!) : Frame(new ToolInvocationFrame { Outcome = kept });
+            result ??= await FindPaidOutcomeAsync().ConfigureAwait(false);
+            yield return result is null ? Refused(refusal!) : Frame(new ToolInvocationFrame { Outcome = result });
             yield break;
         }
 
         var price = tool.Definition.Price;
         if (!price.IsZero && request.Voucher is null)
         {
-            yield return Frame(new ToolInvocationFrame { PaymentRequired = calls.Challenge(tool.Definition) });
+            yield return Frame(new ToolInvocationFrame { PaymentRequired = calls.CreateChallenge(tool.Definition) });
             yield break;
         }
 
         // A retry joins the run in flight, regardless of the current load or price.
-        var isNew = kept is null && !paidRuns.IsRunning(key) && !freeRuns.IsRunning(key);
-        if (isNew && await ObjectionAsync(tool, request, cancellationToken).ConfigureAwait(false) is { } objection)
+        var isNew = result is null && !paidRuns.IsRunning(key) && !freeRuns.IsRunning(key);
+        if (isNew && await ValidateAsync(tool, request, cancellationToken).ConfigureAwait(false) is { } validationError)
         {
-            kept = await RecallAsync().ConfigureAwait(false);
-            if (kept is null)
+            result = await FindPaidOutcomeAsync().ConfigureAwait(false);
+            if (result is null)
             {
-                yield return Refused(objection);
+                yield return Refused(validationError);
                 yield break;
             }
         }
@@ -113,10 +113,10 @@ internal sealed partial class ToolInvokeHandler(
         if (!price.IsZero)
         {
             // A stored outcome was already paid for, regardless of the current price.
-            var answer = await TakeAsync(call, request, kept is null ? price : Contracts.Money.Amount.Zero(price.Currency)).ConfigureAwait(false);
-            if (answer is not VoucherAccepted accepted)
+            var reply = await AcceptVoucherAsync(call, request, result is null ? price : Contracts.Money.Amount.Zero(price.Currency)).ConfigureAwait(false);
+            if (reply is not VoucherAccepted accepted)
             {
-                yield return answer is VoucherRefused refused ? Refused(refused) : Refused((Refusal)answer);
+                yield return reply is VoucherRefused refused ? Refused(refused) : Refused((Refusal)reply);
                 yield break;
             }
 
@@ -137,28 +137,28 @@ internal sealed partial class ToolInvokeHandler(
         }
 
         // The tool is free now, but this request may have been paid for earlier. If so, do not run it again.
-        var before = kept is null && price.IsZero ? await PaidBeforeAsync(request).ConfigureAwait(false) : null;
-        if (before is not null && paidRuns.IsRunning(key))
+        var earlierPayment = result is null && price.IsZero ? await GetEarlierPaymentAsync(request).ConfigureAwait(false) : null;
+        if (earlierPayment is not null && paidRuns.IsRunning(key))
         {
-            kept = await paidRuns.JoinAsync(key, fingerprint, RunFreeAsync, static _ => { }, cancellationToken).ConfigureAwait(false);
+            result = await paidRuns.JoinAsync(key, fingerprint, RunFreeAsync, static _ => { }, cancellationToken).ConfigureAwait(false);
         }
 
-        if (kept is null && (paid is { IsDuplicate: true } || before is not null))
+        if (result is null && (paid is { IsDuplicate: true } || earlierPayment is not null))
         {
-            (kept, isConflict) = await FindPaidAsync(key, fingerprint).ConfigureAwait(false);
+            (result, isConflict) = await FindPaidAsync(key, fingerprint).ConfigureAwait(false);
             if (isConflict)
             {
                 yield return Refused(ErrorCodes.Conflict, "This request id was already used for a different call. Use a new request id.");
                 yield break;
             }
 
-            if (kept is null && (paid is null || paid.WasDelivered || (paid.WasPaidBeforeRecovery && !paidRuns.IsRunning(key))))
+            if (result is null && (paid is null || paid.WasDelivered || (paid.WasPaidBeforeRecovery && !paidRuns.IsRunning(key))))
             {
-                receipt ??= calls.SealReceipt(call.Caller, request.RequestId, tool.Definition, before!.Value);
+                receipt ??= calls.SealReceipt(call.Caller, request.RequestId, tool.Definition, earlierPayment!.Value);
 
                 // The run may have finished since the last lookup.
-                kept = outcomes.Find(key, fingerprint).Outcome ?? await EndedBeforeAsync(call.Caller, request, receipt!).ConfigureAwait(false);
-                if (kept is null)
+                result = results.Find(key, fingerprint).Outcome ?? await RefundLostCallAsync(call.Caller, request, receipt!).ConfigureAwait(false);
+                if (result is null)
                 {
                     yield return Refused(
                         ErrorCodes.AlreadyServed,
@@ -169,66 +169,66 @@ internal sealed partial class ToolInvokeHandler(
             }
         }
 
-        if (kept is null && paid is not null)
+        if (result is null && paid is not null)
         {
-            kept = await paidRuns
+            result = await paidRuns
                 .JoinAsync(
                     key,
                     fingerprint,
                     limit => calls.RunAsync(tool, request.Params, key, call.Caller, limit),
                     async outcome =>
-                        calls.Served(
+                        calls.ReportServed(
                             tool,
                             new(caller),
                             price,
-                            outcome.Ok ? outcome : await GiveBackAsync(call.Caller, request, price, receipt!, outcome).ConfigureAwait(false)
+                            outcome.Ok ? outcome : await RefundAsync(call.Caller, request, price, receipt!, outcome).ConfigureAwait(false)
                         ),
                     outcome =>
                     {
                         ChannelFaults.Hit(ChannelFaults.PayeeServed);
                         var delivered = new PayeeChannelCommands.Delivered(paid.ChannelId, request.RequestId)
                         {
-                            Outcome = outcome.Refund.IsEmpty ? OutcomeCache.ToKeep(key, fingerprint, outcome) : null,
+                            Outcome = outcome.Refund.IsEmpty ? ToolResultCache.ToPaidOutcome(key, fingerprint, outcome) : null,
                         };
                         registry.Get<ActorKeys.PayeeChannels>().Tell(delivered, ActorRefs.NoSender);
                     },
                     cancellationToken,
-                    calls.LongestRunOf(tool)
+                    calls.GetMaxRunDuration(tool)
                 )
                 .ConfigureAwait(false);
-            if (kept is null)
+            if (result is null)
             {
                 yield return Refused(ErrorCodes.Conflict, "This request id was already used for a different call. Use a new request id.");
                 yield break;
             }
         }
-        else if (kept is null && request.ToEnd && !freeRuns.IsFull)
+        else if (result is null && request.ToEnd && !freeRuns.IsFull)
         {
-            kept = await freeRuns.JoinAsync(key, fingerprint, RunFreeAsync, static _ => { }, cancellationToken, calls.LongestRunOf(tool)).ConfigureAwait(false);
-            if (kept is null)
+            result = await freeRuns.JoinAsync(key, fingerprint, RunFreeAsync, static _ => { }, cancellationToken, calls.GetMaxRunDuration(tool)).ConfigureAwait(false);
+            if (result is null)
             {
                 yield return Refused(ErrorCodes.Conflict, "This request id was already used for a different call. Use a new request id.");
                 yield break;
             }
         }
-        else if (kept is null)
+        else if (result is null)
         {
-            kept = await RunFreeAsync(cancellationToken).ConfigureAwait(false);
-            outcomes.Keep(key, fingerprint, kept, isPaid: false);
+            result = await RunFreeAsync(cancellationToken).ConfigureAwait(false);
+            results.Add(key, fingerprint, result, isPaid: false);
         }
 
-        using var sent = underway.Count(caller, kept.CalculateSize());
-        yield return Frame(new ToolInvocationFrame { Outcome = kept });
+        using var trackedResponse = responseBudget.Track(caller, result.CalculateSize());
+        yield return Frame(new ToolInvocationFrame { Outcome = result });
 
         async Task<ToolOutcome> RunFreeAsync(CancellationToken limit) =>
-            calls.Served(tool, new(caller), price, await calls.RunAsync(tool, request.Params, key, call.Caller, limit).ConfigureAwait(false));
+            calls.ReportServed(tool, new(caller), price, await calls.RunAsync(tool, request.Params, key, call.Caller, limit).ConfigureAwait(false));
 
-        async Task<ToolOutcome?> RecallAsync() => request.Voucher is null ? null : (await FindPaidAsync(key, fingerprint).ConfigureAwait(false)).Outcome;
+        async Task<ToolOutcome?> FindPaidOutcomeAsync() => request.Voucher is null ? null : (await FindPaidAsync(key, fingerprint).ConfigureAwait(false)).Outcome;
     }
 
     /// <summary>Checks the agreed price, the tool's readiness and the limit on paid runs. Returns a refusal, or null if the call can be paid and run.</summary>
-    private async ValueTask<Refusal?> ObjectionAsync(RegisteredTool tool, ToolInvocation request, CancellationToken cancellationToken) =>
-        ToolCalls.Objection(tool.Definition, request.Agreed)
+    private async ValueTask<Refusal?> ValidateAsync(RegisteredTool tool, ToolInvocation request, CancellationToken cancellationToken) =>
+        InboundToolCalls.ValidateAgreedPrice(tool.Definition, request.Agreed)
         ?? await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false)
         ?? (
             !tool.Definition.Price.IsZero && paidRuns.IsFull
@@ -237,7 +237,7 @@ internal sealed partial class ToolInvokeHandler(
         );
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be awaited.
-    private async Task<object> TakeAsync(RpcCall call, ToolInvocation request, Contracts.Money.Amount price)
+    private async Task<object> AcceptVoucherAsync(RpcCall call, ToolInvocation request, Contracts.Money.Amount price)
     {
         if (!registry.TryGet<ActorKeys.PayeeChannels>(out var channels))
         {

@@ -22,26 +22,26 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
     /// <summary>The maximum number of tokens that a stream can prepay.</summary>
     public const int MaxTokensAhead = 10_000;
 
-    private const int TraceCharacters = 16 * 1024;
+    private const int MaxTraceLength = 16 * 1024;
 
     // A reader that takes longer than this to acknowledge tokens is treated as disconnected.
-    private static readonly TimeSpan TakeTimeout = TimeSpan.FromSeconds(30);
-    private readonly System.Text.StringBuilder _begin = new();
+    private static readonly TimeSpan AcknowledgmentTimeout = TimeSpan.FromSeconds(30);
+    private readonly System.Text.StringBuilder _outputPrefix = new();
 
     protected ToolCommands.Stream Terms => command;
 
     /// <summary>The start of the stream's output, which is recorded in the trace.</summary>
-    protected string Begin => _begin.ToString();
+    protected string OutputPrefix => _outputPrefix.ToString();
 
     /// <summary>Creates a local or remote streaming call for a command, or returns a refusal if the command is invalid.</summary>
-    public static (ToolCall? Call, Refusal? Refusal) Of(InvocationServices services, ToolCommands.Stream command, string requestId, IActorRef replyTo)
+    public static (ToolCall? Call, Refusal? Refusal) Create(InvocationServices services, ToolCommands.Stream command, string requestId, IActorRef replyTo)
     {
         if (command.TokensAhead is < 1 or > MaxTokensAhead || command.TokensPerVoucher < 1 || command.TokensPerVoucher > command.TokensAhead)
         {
             return (null, new Refusal(ErrorCodes.InvalidParams, $"tokensAhead must be between 1 and {MaxTokensAhead}, and tokensPerVoucher must be between 1 and tokensAhead."));
         }
 
-        return Of(services, command.ToolId, command.Timeout, (provider, name) =>
+        return Create(services, command.ToolId, command.Timeout, (provider, name) =>
             provider == services.Catalog.Self
                 ? new LocalToolStream(services, command, requestId, name, replyTo)
                 : new RemoteToolStream(services, command, requestId, provider, name, replyTo)
@@ -51,14 +51,14 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
     /// <summary>Sends tokens to the caller and waits for the acknowledgment. Returns false if the caller has stopped reading.</summary>
     protected async Task<bool> DeliverAsync(IReadOnlyList<string> texts, long total, Amount cost, CancellationToken cancellationToken)
     {
-        foreach (var text in texts.TakeWhile(_ => _begin.Length < TraceCharacters))
+        foreach (var text in texts.TakeWhile(_ => _outputPrefix.Length < MaxTraceLength))
         {
-            _begin.Append(text);
+            _outputPrefix.Append(text);
         }
 
         try
         {
-            return await replyTo.Ask<object>(new StreamedTokens(texts, total, cost), TakeTimeout, cancellationToken).ConfigureAwait(false)
+            return await replyTo.Ask<object>(new StreamedTokens(texts, total, cost), AcknowledgmentTimeout, cancellationToken).ConfigureAwait(false)
                 is TokensAcknowledged;
         }
         catch (AskTimeoutException)
@@ -69,7 +69,7 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
 
     /// <summary>Commits the stream's cost and records the start of its output in the trace.</summary>
     protected async Task<object> CommitStreamAsync(string? error, Amount cost, PaymentReceipt? receipt = null) =>
-        await CommitAsync(new ToolRun(error is null, Begin, null, error), cost, receipt).ConfigureAwait(false) is InvocationResult result
+        await CommitAsync(new ToolRunResult(error is null, OutputPrefix, null, error), cost, receipt).ConfigureAwait(false) is InvocationResult result
             ? result with
             {
                 Content = "",
@@ -81,20 +81,20 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
 internal sealed class LocalToolStream(InvocationServices services, ToolCommands.Stream command, string requestId, string name, IActorRef replyTo)
     : ToolStreamCall(services, command, requestId, replyTo)
 {
-    protected override async Task CarryOutAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping) =>
-        answer(await RunAsync(deadline).ConfigureAwait(false));
+    protected override async Task ExecuteAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping) =>
+        respond(await RunAsync(deadline).ConfigureAwait(false));
 
     private async Task<object> RunAsync(CancellationToken deadline)
     {
         try
         {
-            var (tool, refusal) = await BeginLocalAsync(name, streams: true, deadline).ConfigureAwait(false);
+            var (tool, refusal) = await PrepareLocalToolAsync(name, streams: true, deadline).ConfigureAwait(false);
             if (tool is null)
             {
                 return refusal!;
             }
 
-            var (runner, free) = (Services.Catalog.Runners.For(tool.Provider), Amount.Zero(tool.Definition.Price.Currency));
+            var (runner, free) = (Services.Catalog.Runners.GetRunner(tool.Provider), Amount.Zero(tool.Definition.Price.Currency));
             var total = 0L;
             var call = new PricedCall(new CallKey(Services.Catalog.Self.ToString(), RequestId), new ToolPrice(free));
             await foreach (

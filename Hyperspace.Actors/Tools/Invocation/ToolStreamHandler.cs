@@ -24,7 +24,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// Serves <c>tool.stream</c> on the provider. Tokens are sent only after they are paid for, and the tool is paused while it waits for vouchers. Each request id
 /// is served once, so an earlier payment cannot be reused for a second run.
 /// </summary>
-internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry registry, TimeProvider time)
+internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRegistry registry, TimeProvider time)
 {
     /// <summary>The minimum interval between receipts in voucher replies. Signing a receipt for every token would reduce throughput by a third.</summary>
     public static readonly TimeSpan ReceiptInterval = TimeSpan.FromSeconds(1);
@@ -36,7 +36,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
     {
         private readonly Lock _gate = new();
         private long _spentMicro;
-        private long? _receipted;
+        private long? _lastReceiptAt;
 
         public ToolDefinition Tool => tool;
 
@@ -55,12 +55,12 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         /// Returns whether a voucher reply should include a receipt, and restarts the receipt interval if so. The first receipt is due as soon as an amount has
         /// been spent.
         /// </summary>
-        public bool TakeReceipt(TimeProvider time)
+        public bool TryIssueReceipt(TimeProvider time)
         {
             lock (_gate)
             {
-                var due = !Spent.IsZero && (_receipted is not { } last || time.GetElapsedTime(last) >= ReceiptInterval);
-                _receipted = due ? time.GetTimestamp() : _receipted;
+                var due = !Spent.IsZero && (_lastReceiptAt is not { } last || time.GetElapsedTime(last) >= ReceiptInterval);
+                _lastReceiptAt = due ? time.GetTimestamp() : _lastReceiptAt;
                 return due;
             }
         }
@@ -69,11 +69,11 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
     /// <summary>Serves <c>tool.stream</c>.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> StreamAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var request = ToolCalls.Parse(call.Payload, ToolStreamRequest.Parser, r => r.RequestId);
-        using var counted = await calls.TryBeginAsync(cancellationToken).ConfigureAwait(false);
-        if (counted is null)
+        var request = InboundToolCalls.Parse(call.Payload, ToolStreamRequest.Parser, r => r.RequestId);
+        using var callScope = await calls.TryBeginAsync(cancellationToken).ConfigureAwait(false);
+        if (callScope is null)
         {
-            yield return Refused(ToolCalls.Stopping);
+            yield return Refused(InboundToolCalls.ShuttingDown);
             yield break;
         }
 
@@ -87,13 +87,13 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         var free = tool.Definition.Price.IsZero;
         if (!free && request.Voucher is null)
         {
-            yield return Frame(new ToolStreamFrame { PaymentRequired = calls.Challenge(tool.Definition) });
+            yield return Frame(new ToolStreamFrame { PaymentRequired = calls.CreateChallenge(tool.Definition) });
             yield break;
         }
 
-        if (ToolCalls.Objection(tool.Definition, request.Agreed) is { } dearer)
+        if (InboundToolCalls.ValidateAgreedPrice(tool.Definition, request.Agreed) is { } priceRefusal)
         {
-            yield return Refused(dearer);
+            yield return Refused(priceRefusal);
             yield break;
         }
 
@@ -103,10 +103,10 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
             yield break;
         }
 
-        if (_running.Count >= ToolLimits.Streams)
+        if (_running.Count >= ToolLimits.MaxStreams)
         {
             yield return Refused(
-                new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {ToolLimits.Streams} streams. Try again later.")
+                new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {ToolLimits.MaxStreams} streams. Try again later.")
             );
             yield break;
         }
@@ -114,7 +114,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         var stream = new RunningStream(
             tool.Definition,
             ChannelIds.ToId(request.Voucher is { } first ? first.ChannelId.Span : default),
-            new StreamAllowance(Limit(request.LimitMicro, tool.Definition.Price.Currency))
+            new StreamAllowance(ToClampedAmount(request.LimitMicro, tool.Definition.Price.Currency))
         );
         if (!_running.TryAdd((call.Caller, request.RequestId), stream))
         {
@@ -124,9 +124,9 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
 
         try
         {
-            if (!free && await AdmitAsync(new(call.Caller.ToString()), stream.ChannelId, request).ConfigureAwait(false) is { } objection)
+            if (!free && await AdmitAsync(new(call.Caller.ToString()), stream.ChannelId, request).ConfigureAwait(false) is { } admissionRefusal)
             {
-                yield return Refused(objection);
+                yield return Refused(admissionRefusal);
                 yield break;
             }
 
@@ -144,7 +144,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
     /// <summary>Serves <c>tool.stream.pay</c>. Accepts the voucher, then raises the stream's allowance.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> PayAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var payment = ToolCalls.Parse(call.Payload, ToolStreamPayment.Parser, p => p.RequestId);
+        var payment = InboundToolCalls.Parse(call.Payload, ToolStreamPayment.Parser, p => p.RequestId);
         if (
             payment.Voucher is null
             || !_running.TryGetValue((call.Caller, payment.RequestId), out var stream)
@@ -159,10 +159,10 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
             yield break;
         }
 
-        switch (await TakeAsync(stream.ChannelId, new(call.Caller.ToString()), payment.Voucher).ConfigureAwait(false))
+        switch (await AcceptVoucherAsync(stream.ChannelId, new(call.Caller.ToString()), payment.Voucher).ConfigureAwait(false))
         {
             case VoucherAccepted accepted:
-                stream.Allowance.Raise(Limit(payment.LimitMicro, accepted.Accepted.Currency));
+                stream.Allowance.Raise(ToClampedAmount(payment.LimitMicro, accepted.Accepted.Currency));
                 yield return new VoucherPaymentReply
                 {
                     Accepted = new PaymentAccepted
@@ -171,7 +171,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
                         RequestId = payment.RequestId,
                         AcceptedMicro = accepted.Accepted.MicroUnits,
                         SpentMicro = accepted.Spent.MicroUnits,
-                        ServiceReceipt = stream.TakeReceipt(time) ? ReceiptFor(call.Caller, payment.RequestId, stream) : ByteString.Empty,
+                        ServiceReceipt = stream.TryIssueReceipt(time) ? CreateReceipt(call.Caller, payment.RequestId, stream) : ByteString.Empty,
                     },
                 }.ToByteArray();
                 break;
@@ -202,14 +202,14 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         var started = Stopwatch.GetTimestamp();
         var (total, cost, error, isCostKnown) = (0L, tool.Definition.GetCost(0), (string?)null, true);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var queue = Channel.CreateBounded<string>(new BoundedChannelOptions(ToolLimits.StreamTokensAhead) { SingleReader = true, SingleWriter = true });
+        var queue = Channel.CreateBounded<string>(new BoundedChannelOptions(ToolLimits.MaxBufferedTokens) { SingleReader = true, SingleWriter = true });
         var pump = calls.PumpAsync(tool, request.Params, new CallKey(caller.ToString(), request.RequestId), queue.Writer, stop.Token);
         string? failed = null;
         try
         {
-            await foreach (var happened in Events(caller, request.RequestId, stream, tool.Definition, queue.Reader, cancellationToken).ConfigureAwait(false))
+            await foreach (var evt in MeterTokensAsync(caller, request.RequestId, stream, tool.Definition, queue.Reader, cancellationToken).ConfigureAwait(false))
             {
-                switch (happened)
+                switch (evt)
                 {
                     case MeteredEvent.Paid paid:
                         (total, cost, stream.Spent) = (paid.Tokens, paid.Cost, paid.Cost);
@@ -234,7 +234,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
                             VoucherNeeded = new VoucherNeeded
                             {
                                 LimitMicro = needed.Required.MicroUnits,
-                                ServiceReceipt = ReceiptFor(caller, request.RequestId, stream),
+                                ServiceReceipt = CreateReceipt(caller, request.RequestId, stream),
                             },
                         };
                         break;
@@ -253,7 +253,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         }
 
         error ??= failed;
-        calls.Served(tool, new(caller.ToString()), cost, Stopwatch.GetElapsedTime(started), error);
+        calls.ReportServed(tool, new(caller.ToString()), cost, Stopwatch.GetElapsedTime(started), error);
         if (!isCostKnown)
         {
             // The payer would record any cost sent here. Fail instead, so that it queries the channel, which is authoritative.
@@ -269,12 +269,12 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
                 Total = (ulong)total,
                 CostMicro = cost.MicroUnits,
                 DurationUs = (ulong)Stopwatch.GetElapsedTime(started).TotalMicroseconds,
-                ServiceReceipt = ReceiptFor(caller, request.RequestId, stream),
+                ServiceReceipt = CreateReceipt(caller, request.RequestId, stream),
             },
         };
     }
 
-    private IAsyncEnumerable<MeteredEvent> Events(
+    private IAsyncEnumerable<MeteredEvent> MeterTokensAsync(
         PeerId caller,
         string requestId,
         RunningStream stream,
@@ -283,7 +283,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         CancellationToken cancellationToken
     ) =>
         tool.Price.IsZero
-            ? FreeAsync(tokens, tool, cancellationToken)
+            ? StreamFreeTokensAsync(tokens, tool, cancellationToken)
             : new TokenMeter(
                 registry.Get<ActorKeys.PayeeChannels>(),
                 stream.ChannelId,
@@ -296,16 +296,16 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
                 tool.Name
             ).RunAsync(tokens, cancellationToken);
 
-    private static async IAsyncEnumerable<MeteredEvent> FreeAsync(
+    private static async IAsyncEnumerable<MeteredEvent> StreamFreeTokensAsync(
         ChannelReader<string> tokens,
         ToolDefinition tool,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var (count, nothing) = (0L, tool.GetCost(0));
+        var (count, zero) = (0L, tool.GetCost(0));
         await foreach (var token in tokens.ReadAllAsync(cancellationToken).ConfigureAwait(false))
         {
-            yield return new MeteredEvent.Paid([token], ++count, nothing, nothing, nothing);
+            yield return new MeteredEvent.Paid([token], ++count, zero, zero, zero);
         }
     }
 
@@ -314,13 +314,13 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
     /// </summary>
     private async Task<Refusal?> AdmitAsync(PayerId payer, ChannelId channelId, ToolStreamRequest request)
     {
-        var taken = await TakeAsync(channelId, payer, request.Voucher).ConfigureAwait(false);
-        if (taken is not VoucherAccepted)
+        var reply = await AcceptVoucherAsync(channelId, payer, request.Voucher).ConfigureAwait(false);
+        if (reply is not VoucherAccepted)
         {
-            return taken is VoucherRefused refused ? new Refusal(refused.Code, refused.Message) : (Refusal)taken;
+            return reply is VoucherRefused refused ? new Refusal(refused.Code, refused.Message) : (Refusal)reply;
         }
 
-        return await AskAsync(new PayeeChannelCommands.Get(channelId, request.RequestId)).ConfigureAwait(false) switch
+        return await AskChannelAsync(new PayeeChannelCommands.Get(channelId, request.RequestId)).ConfigureAwait(false) switch
         {
             PayeeChannelView { RequestPaid: true } => new Refusal(ErrorCodes.AlreadyServed, "A stream with this request id was already served. Use a new request id."),
             PayeeChannelView => null,
@@ -328,10 +328,10 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         };
     }
 
-    private Task<object> TakeAsync(ChannelId channelId, PayerId payer, Voucher voucher) => AskAsync(new PayeeChannelCommands.AddToBalance(channelId, payer, voucher));
+    private Task<object> AcceptVoucherAsync(ChannelId channelId, PayerId payer, Voucher voucher) => AskChannelAsync(new PayeeChannelCommands.AddToBalance(channelId, payer, voucher));
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be awaited.
-    private async Task<object> AskAsync(IPayeeChannelMessage message)
+    private async Task<object> AskChannelAsync(IPayeeChannelMessage message)
     {
         if (!registry.TryGet<ActorKeys.PayeeChannels>(out var channels))
         {
@@ -354,9 +354,9 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
     }
 
     // Receipts are also issued mid-stream, so that a provider cannot withhold them after the stream goes wrong.
-    private ByteString ReceiptFor(PeerId payer, string requestId, RunningStream stream) => calls.ReceiptFor(payer, requestId, stream.Tool, stream.Spent);
+    private ByteString CreateReceipt(PeerId payer, string requestId, RunningStream stream) => calls.CreateReceiptBytes(payer, requestId, stream.Tool, stream.Spent);
 
-    private static Amount Limit(ulong micro, Currency currency) => new(Math.Min(micro, Amount.MaxMicroUnits), currency);
+    private static Amount ToClampedAmount(ulong micro, Currency currency) => new(Math.Min(micro, Amount.MaxMicroUnits), currency);
 
     private static ReadOnlyMemory<byte> Refused(Refusal refusal) =>
         Frame(

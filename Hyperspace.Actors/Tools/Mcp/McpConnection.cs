@@ -14,38 +14,38 @@ namespace Hyperspace.Actors.Tools.Mcp;
 internal sealed class McpConnection : IAsyncDisposable
 {
     private const int MaxPages = 256;
-    private const int MaxListed = 16 * 1024 * 1024;
+    private const int MaxToolListLength = 16 * 1024 * 1024;
 
     /// <summary>The starting request id, chosen above the ids that the client library uses for its own requests.</summary>
-    private const long FirstId = 1000;
+    private const long FirstRequestId = 1000;
 
-    private const string StatelessSince = "2026-07-28";
+    private const string FirstStatelessVersion = "2026-07-28";
 
-    private static readonly TimeSpan ListedFor = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ToolListLifetime = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan ShortestPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MinRefreshDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxRefreshDelay = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(1);
 
     private readonly TimeProvider _time;
     private readonly McpProcess? _process;
-    private readonly Action<IReadOnlyCollection<McpTool>> _listed;
-    private readonly SemaphoreSlim _listing = new(1, 1);
+    private readonly Action<IReadOnlyCollection<McpTool>> _onToolsListed;
+    private readonly SemaphoreSlim _listLock = new(1, 1);
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly CancellationTokenSource _closing = new();
     private McpClient _client = null!;
-    private Task _following = Task.CompletedTask;
+    private Task _watchTask = Task.CompletedTask;
     private IReadOnlyDictionary<string, McpTool>? _tools;
     private DateTimeOffset _listedAt;
     private DateTimeOffset _failedAt;
     private volatile bool _listChanged;
-    private long _lastId = FirstId;
+    private long _lastId = FirstRequestId;
 
-    private McpConnection(TimeProvider time, McpProcess? process, Action<IReadOnlyCollection<McpTool>> listed)
+    private McpConnection(TimeProvider time, McpProcess? process, Action<IReadOnlyCollection<McpTool>> onToolsListed)
     {
         _time = time;
         _process = process;
-        _listed = listed;
+        _onToolsListed = onToolsListed;
     }
 
     /// <summary>The name that the server reports.</summary>
@@ -60,13 +60,13 @@ internal sealed class McpConnection : IAsyncDisposable
     /// <summary>Whether the connection is usable. False after the server's process exits or the client disconnects.</summary>
     public bool IsAlive => _process is not { HasExited: true } && !_client.Completion.IsCompleted;
 
-    private bool IsStateless => string.CompareOrdinal(_client.NegotiatedProtocolVersion, StatelessSince) >= 0;
+    private bool IsStateless => string.CompareOrdinal(_client.NegotiatedProtocolVersion, FirstStatelessVersion) >= 0;
 
     /// <summary>Connects to a server and lists its tools. Takes ownership of <paramref name="process"/>, even on failure.</summary>
     /// <param name="transport">The transport to the server.</param>
     /// <param name="process">The server's process, or null if the server is remote.</param>
     /// <param name="time">The time provider.</param>
-    /// <param name="listed">Invoked whenever the tool list changes.</param>
+    /// <param name="onToolsListed">Invoked whenever the tool list changes.</param>
     /// <param name="cancellationToken">Cancels the connection attempt.</param>
     /// <exception cref="IOException">The server is unreachable.</exception>
     /// <exception cref="ModelContextProtocol.McpException">The server violated the MCP protocol.</exception>
@@ -74,11 +74,11 @@ internal sealed class McpConnection : IAsyncDisposable
         IClientTransport transport,
         McpProcess? process,
         TimeProvider time,
-        Action<IReadOnlyCollection<McpTool>> listed,
+        Action<IReadOnlyCollection<McpTool>> onToolsListed,
         CancellationToken cancellationToken
     )
     {
-        var connection = new McpConnection(time, process, listed);
+        var connection = new McpConnection(time, process, onToolsListed);
         try
         {
             connection._client = await McpClient
@@ -89,7 +89,7 @@ internal sealed class McpConnection : IAsyncDisposable
                         ClientInfo = new Implementation { Name = "hyperspace", Version = "0.1.0" },
 
                         // Only the caller's token limits the handshake. The negotiated version must not depend on how fast the server starts.
-                        InitializationTimeout = McpServerSpec.LongestStart,
+                        InitializationTimeout = McpServerSpec.StartupTimeout,
                         DiscoverProbeTimeout = Timeout.InfiniteTimeSpan,
                         Handlers = new() { NotificationHandlers = [new(NotificationMethods.ToolListChangedNotification, connection.OnListChanged)] },
                     },
@@ -97,9 +97,9 @@ internal sealed class McpConnection : IAsyncDisposable
                     cancellationToken
                 )
                 .ConfigureAwait(false);
-            connection.ServerName = connection.NameOfServer();
+            connection.ServerName = connection.GetServerName();
             await connection.ListAsync(cancellationToken).ConfigureAwait(false);
-            connection._following = connection.FollowAsync();
+            connection._watchTask = connection.WatchToolListAsync();
             return connection;
         }
         catch
@@ -112,14 +112,14 @@ internal sealed class McpConnection : IAsyncDisposable
     /// <summary>Fetches the tool list, ignoring the cached list.</summary>
     public async Task RelistAsync(CancellationToken cancellationToken)
     {
-        await _listing.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _listLock.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             await ListAsync(cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            _listing.Release();
+            _listLock.Release();
         }
     }
 
@@ -134,7 +134,7 @@ internal sealed class McpConnection : IAsyncDisposable
             return true;
         }
 
-        await _listing.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _listLock.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             if (IsStale() && _time.GetUtcNow() - _failedAt > ListTimeout)
@@ -146,15 +146,15 @@ internal sealed class McpConnection : IAsyncDisposable
         }
         finally
         {
-            _listing.Release();
+            _listLock.Release();
         }
     }
 
     /// <summary>Calls a tool by its name on the server. Cancellation is propagated to the server.</summary>
     public Task<JsonElement> CallAsync(string tool, string arguments, CancellationToken cancellationToken) =>
-        RequestAsync(RequestMethods.ToolsCall, CallOf(tool, arguments), cancellationToken);
+        RequestAsync(RequestMethods.ToolsCall, CreateCallParameters(tool, arguments), cancellationToken);
 
-    private static JsonObject CallOf(string tool, string arguments)
+    private static JsonObject CreateCallParameters(string tool, string arguments)
     {
         var call = new JsonObject { ["name"] = tool, ["arguments"] = StrictJson.ParseNode(arguments) };
         if (TraceContext.Current is { } trace)
@@ -169,7 +169,7 @@ internal sealed class McpConnection : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _closing.CancelAsync().ConfigureAwait(false);
-        await _following.ConfigureAwait(false);
+        await _watchTask.ConfigureAwait(false);
         if (_client is not null)
         {
             await _client.DisposeAsync().ConfigureAwait(false);
@@ -183,7 +183,7 @@ internal sealed class McpConnection : IAsyncDisposable
         _closing.Dispose();
     }
 
-    private string NameOfServer()
+    private string GetServerName()
     {
         try
         {
@@ -207,21 +207,21 @@ internal sealed class McpConnection : IAsyncDisposable
             Method = method,
             Params = parameters,
         };
-        var answer = _client.SendRequestAsync(request, abandoned.Token);
+        var responseTask = _client.SendRequestAsync(request, abandoned.Token);
         try
         {
-            var response = await answer.WaitAsync(cancellationToken).ConfigureAwait(false);
+            var response = await responseTask.WaitAsync(cancellationToken).ConfigureAwait(false);
             return JsonSerializer.SerializeToElement(response.Result);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            _ = AbandonAsync(request.Id, answer, abandoned);
+            _ = AbandonAsync(request.Id, responseTask, abandoned);
             throw;
         }
     }
 
     // Over HTTP, closing the request also cancels it. Since revision 2026-07-28, that is the only way to cancel.
-    private async Task AbandonAsync(RequestId id, Task answer, CancellationTokenSource abandoned)
+    private async Task AbandonAsync(RequestId id, Task responseTask, CancellationTokenSource abandoned)
     {
         try
         {
@@ -240,15 +240,15 @@ internal sealed class McpConnection : IAsyncDisposable
                 await abandoned.CancelAsync().ConfigureAwait(false);
             }
 
-            await answer.ConfigureAwait(false);
+            await responseTask.ConfigureAwait(false);
         }
-        catch (Exception e) when (McpServers.IsServerFailure(e))
+        catch (Exception e) when (McpServerPool.IsServerFailure(e))
         {
             // Either the abandoned request failed, or the server is gone and the next call will detect it.
         }
     }
 
-    private bool IsStale() => _listChanged || _time.GetUtcNow() - _listedAt > ListedFor;
+    private bool IsStale() => _listChanged || _time.GetUtcNow() - _listedAt > ToolListLifetime;
 
     private ValueTask OnListChanged(JsonRpcNotification notification, CancellationToken cancellationToken)
     {
@@ -258,28 +258,28 @@ internal sealed class McpConnection : IAsyncDisposable
     }
 
     // Reports the tool list initially and after each change notification. Backs off if notifications keep arriving.
-    private async Task FollowAsync()
+    private async Task WatchToolListAsync()
     {
-        IReadOnlyDictionary<string, McpTool>? told = null;
-        var pause = ShortestPause;
+        IReadOnlyDictionary<string, McpTool>? lastReported = null;
+        var delay = MinRefreshDelay;
         try
         {
             while (true)
             {
                 await RefreshAsync(_closing.Token).ConfigureAwait(false);
-                if (!ReferenceEquals(_tools, told))
+                if (!ReferenceEquals(_tools, lastReported))
                 {
-                    told = _tools;
-                    _listed([.. Tools.Values]);
+                    lastReported = _tools;
+                    _onToolsListed([.. Tools.Values]);
                 }
 
-                await Task.Delay(pause, _time, _closing.Token).ConfigureAwait(false);
+                await Task.Delay(delay, _time, _closing.Token).ConfigureAwait(false);
                 var since = _time.GetTimestamp();
                 await _changes.Reader.ReadAsync(_closing.Token).ConfigureAwait(false);
-                pause = _time.GetElapsedTime(since) > pause ? ShortestPause : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, LongestPause.Ticks));
+                delay = _time.GetElapsedTime(since) > delay ? MinRefreshDelay : TimeSpan.FromTicks(Math.Min(2 * delay.Ticks, MaxRefreshDelay.Ticks));
             }
         }
-        catch (Exception e) when (_closing.IsCancellationRequested && (e is OperationCanceledException || McpServers.IsServerFailure(e)))
+        catch (Exception e) when (_closing.IsCancellationRequested && (e is OperationCanceledException || McpServerPool.IsServerFailure(e)))
         {
             // The connection is being closed.
         }
@@ -288,12 +288,12 @@ internal sealed class McpConnection : IAsyncDisposable
     private async Task TryListAsync(CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(ListTimeout, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
-            await ListAsync(either.Token).ConfigureAwait(false);
+            await ListAsync(linked.Token).ConfigureAwait(false);
         }
-        catch (Exception e) when (McpServers.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
         {
             _failedAt = _time.GetUtcNow();
         }
@@ -301,7 +301,7 @@ internal sealed class McpConnection : IAsyncDisposable
 
     private async Task ListAsync(CancellationToken cancellationToken)
     {
-        var said = _listChanged;
+        var hadPendingChange = _listChanged;
         _listChanged = false;
         try
         {
@@ -310,19 +310,19 @@ internal sealed class McpConnection : IAsyncDisposable
             for (var page = 0; page < MaxPages; page++)
             {
                 JsonObject parameters = cursor is null ? [] : new() { ["cursor"] = cursor };
-                var answer = await RequestAsync(RequestMethods.ToolsList, parameters, cancellationToken).ConfigureAwait(false);
-                foreach (var tool in McpTool.Read(answer))
+                var response = await RequestAsync(RequestMethods.ToolsList, parameters, cancellationToken).ConfigureAwait(false);
+                foreach (var tool in McpTool.ParseList(response))
                 {
                     length += tool.Description.Length + tool.InputSchema.Length;
                     tools[tool.Name] =
-                        length <= MaxListed ? Known(tool) : throw new IOException($"The server's tool descriptions and schemas exceed {MaxListed} characters in total.");
+                        length <= MaxToolListLength ? RegisterHeaderParameters(tool) : throw new IOException($"The server's tool descriptions and schemas exceed {MaxToolListLength} characters in total.");
                 }
 
-                cursor = answer.TryGetProperty("nextCursor", out var next) && next.ValueKind == JsonValueKind.String ? next.GetString() : null;
+                cursor = response.TryGetProperty("nextCursor", out var next) && next.ValueKind == JsonValueKind.String ? next.GetString() : null;
                 if (string.IsNullOrEmpty(cursor))
                 {
-                    said = false;
-                    Replace(tools);
+                    hadPendingChange = false;
+                    UpdateTools(tools);
                     return;
                 }
             }
@@ -331,12 +331,12 @@ internal sealed class McpConnection : IAsyncDisposable
         }
         finally
         {
-            _listChanged |= said;
+            _listChanged |= hadPendingChange;
         }
     }
 
     // Since revision 2026-07-28, some call parameters are also sent as headers. The library does this only for tools registered with it.
-    private McpTool Known(McpTool tool)
+    private McpTool RegisterHeaderParameters(McpTool tool)
     {
         if (_process is not null || !IsStateless || !tool.InputSchema.Contains("x-mcp-header", StringComparison.Ordinal))
         {
@@ -350,11 +350,11 @@ internal sealed class McpConnection : IAsyncDisposable
         }
         catch (ArgumentException e)
         {
-            return tool with { Unusable = $"its schema requires headers that cannot be sent ({e.Message})" };
+            return tool with { UnusableReason = $"its schema requires headers that cannot be sent ({e.Message})" };
         }
     }
 
-    private void Replace(Dictionary<string, McpTool> tools)
+    private void UpdateTools(Dictionary<string, McpTool> tools)
     {
         _listedAt = _time.GetUtcNow();
         if (_tools is not { } old || tools.Count != old.Count || !tools.Values.All(t => old.GetValueOrDefault(t.Name) == t))

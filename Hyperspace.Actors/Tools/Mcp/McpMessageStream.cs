@@ -18,7 +18,7 @@ internal enum McpFraming
     Events,
 
     /// <summary>The entire body is one message.</summary>
-    Whole,
+    SingleMessage,
 
     /// <summary>The body contains no messages, as on an error page. Only its length is limited.</summary>
     None,
@@ -34,32 +34,32 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
     /// <summary>
     /// The maximum size of a message, in bytes. Allows for servers that send a base64 image twice, in both the content and the structured result.
     /// </summary>
-    public const int MaxMessage = 12 * 1024 * 1024;
+    public const int MaxMessageBytes = 12 * 1024 * 1024;
 
     /// <summary>The JSON-RPC error code of the errors that replace invalid responses.</summary>
-    public const int Unusable = -32099;
+    public const int InvalidResponseCode = -32099;
 
-    private const int KeptCapacity = 64 * 1024;
+    private const int MaxRetainedCapacity = 64 * 1024;
 
     private readonly byte[] _chunk = new byte[16 * 1024];
     private Memory<byte> _unread;
     private ArrayBufferWriter<byte> _message = new();
-    private AnswerId? _overlong;
+    private JsonRpcResponseIdScanner? _oversizedScanner;
     private ReadOnlyMemory<byte> _ready;
-    private bool _handedOver;
+    private bool _isMessageEmitted;
     private bool _ended;
     private int _lineLength;
-    private long _passed;
+    private long _passedThroughBytes;
 
     /// <summary>Creates an HTTP handler that wraps each response body in this stream.</summary>
-    public static ResponseWrappingHandler Answers(HttpMessageHandler inner) => new(inner, (body, response) => new McpMessageStream(body, FramingOf(response)));
+    public static ResponseWrappingHandler WrapResponses(HttpMessageHandler inner) => new(inner, (body, response) => new McpMessageStream(body, GetFraming(response)));
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         if (framing == McpFraming.None)
         {
-            var passed = await Inner.ReadAsync(buffer[..(int)Math.Min(buffer.Length, MaxMessage - _passed)], cancellationToken).ConfigureAwait(false);
-            _passed += passed;
+            var passed = await Inner.ReadAsync(buffer[..(int)Math.Min(buffer.Length, MaxMessageBytes - _passedThroughBytes)], cancellationToken).ConfigureAwait(false);
+            _passedThroughBytes += passed;
             return passed;
         }
 
@@ -72,7 +72,7 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
                 _ended = read == 0;
             }
 
-            if (TakePart() || _ended)
+            if (ConsumeChunk() || _ended)
             {
                 Complete();
             }
@@ -84,18 +84,18 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
         return count;
     }
 
-    private static McpFraming FramingOf(HttpResponseMessage response) =>
+    private static McpFraming GetFraming(HttpResponseMessage response) =>
         (response.IsSuccessStatusCode, response.Content.Headers.ContentType?.MediaType) switch
         {
             (true, "text/event-stream") => McpFraming.Events,
-            (true, "application/json") => McpFraming.Whole,
+            (true, "application/json") => McpFraming.SingleMessage,
             _ => McpFraming.None,
         };
 
     // Returns true if the consumed bytes complete a message.
-    private bool TakePart()
+    private bool ConsumeChunk()
     {
-        var end = framing == McpFraming.Whole ? -1 : _unread.Span.IndexOf((byte)'\n');
+        var end = framing == McpFraming.SingleMessage ? -1 : _unread.Span.IndexOf((byte)'\n');
         var part = end < 0 ? _unread.Span : _unread.Span[..(end + 1)];
         Add(part);
         _unread = _unread[part.Length..];
@@ -112,32 +112,32 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
 
     private void Add(ReadOnlySpan<byte> part)
     {
-        if (_handedOver)
+        if (_isMessageEmitted)
         {
-            _handedOver = false;
+            _isMessageEmitted = false;
             Clear();
         }
 
-        if (_overlong is null && _message.WrittenCount + part.Length > MaxMessage)
+        if (_oversizedScanner is null && _message.WrittenCount + part.Length > MaxMessageBytes)
         {
-            _overlong = new AnswerId();
-            _overlong.Read(_message.WrittenSpan);
+            _oversizedScanner = new JsonRpcResponseIdScanner();
+            _oversizedScanner.Read(_message.WrittenSpan);
             Clear();
         }
 
-        if (_overlong is null)
+        if (_oversizedScanner is null)
         {
             _message.Write(part);
         }
         else
         {
-            _overlong.Read(part);
+            _oversizedScanner.Read(part);
         }
     }
 
     private void Clear()
     {
-        if (_message.Capacity > KeptCapacity)
+        if (_message.Capacity > MaxRetainedCapacity)
         {
             _message = new ArrayBufferWriter<byte>();
         }
@@ -149,40 +149,40 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
 
     private void Complete()
     {
-        _ready = _overlong is null
-            ? Readable(MemoryMarshal.AsMemory(_message.WrittenMemory))
-            : ErrorOf(_overlong, $"The response exceeds {MaxMessage} bytes.") ?? default;
-        _overlong = null;
-        _handedOver = true;
+        _ready = _oversizedScanner is null
+            ? Sanitize(MemoryMarshal.AsMemory(_message.WrittenMemory))
+            : CreateErrorResponse(_oversizedScanner, $"The response exceeds {MaxMessageBytes} bytes.") ?? default;
+        _oversizedScanner = null;
+        _isMessageEmitted = true;
     }
 
-    private ReadOnlyMemory<byte> Readable(Memory<byte> message)
+    private ReadOnlyMemory<byte> Sanitize(Memory<byte> message)
     {
         SurrogatePairs.ReplaceUnpaired(message.Span);
-        var json = (framing == McpFraming.Events ? ServerSentEvent.DataOf(message) : message).Span.Trim(" \t\r\n"u8);
-        if (json.IsEmpty || FaultOf(json) is not { } fault)
+        var json = (framing == McpFraming.Events ? ServerSentEvent.GetData(message) : message).Span.Trim(" \t\r\n"u8);
+        if (json.IsEmpty || GetParseError(json) is not { } fault)
         {
             return message;
         }
 
-        var id = new AnswerId();
+        var id = new JsonRpcResponseIdScanner();
         id.Read(json);
-        return ErrorOf(id, $"The response could not be parsed: {fault}") ?? message;
+        return CreateErrorResponse(id, $"The response could not be parsed: {fault}") ?? message;
     }
 
     // Returns null if the message is not a response to any request.
-    private ReadOnlyMemory<byte>? ErrorOf(AnswerId id, string reason)
+    private ReadOnlyMemory<byte>? CreateErrorResponse(JsonRpcResponseIdScanner id, string reason)
     {
         if (id.Value is not { } value)
         {
             return null;
         }
 
-        var error = $$$"""{"jsonrpc":"2.0","id":{{{value}}},"error":{"code":{{{Unusable}}},"message":{{{JsonSerializer.Serialize(reason)}}}}}""";
+        var error = $$$"""{"jsonrpc":"2.0","id":{{{value}}},"error":{"code":{{{InvalidResponseCode}}},"message":{{{JsonSerializer.Serialize(reason)}}}}}""";
         return Encoding.UTF8.GetBytes(framing == McpFraming.Events ? $"data: {error}\n\n" : error + "\n");
     }
 
-    private static string? FaultOf(ReadOnlySpan<byte> json)
+    private static string? GetParseError(ReadOnlySpan<byte> json)
     {
         try
         {

@@ -6,15 +6,15 @@ namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
 /// The process of a stdio MCP server. Disposing this object stops the process. If the peer is killed, the server's input closes, which MCP defines as the
-/// shutdown signal. The peer's environment may contain secrets, so the server gets only the spec's variables and <see cref="Inherited"/>, which on Windows
+/// shutdown signal. The peer's environment may contain secrets, so the server gets only the spec's variables and <see cref="InheritedVariables"/>, which on Windows
 /// includes the variables that every process needs.
 /// </summary>
 internal sealed class McpProcess : IAsyncDisposable
 {
-    private const int ErrorTail = 2000;
+    private const int MaxStderrLength = 2000;
 
     /// <summary>The environment variables that a server inherits to locate its runtime, files and locale.</summary>
-    private static readonly string[] Inherited = OperatingSystem.IsWindows()
+    private static readonly string[] InheritedVariables = OperatingSystem.IsWindows()
         ?
         [
             "PATH",
@@ -40,16 +40,16 @@ internal sealed class McpProcess : IAsyncDisposable
         ]
         : ["PATH", "HOME", "LANG", "TMPDIR"];
 
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ExitGracePeriod = TimeSpan.FromSeconds(2);
     private readonly Process _process;
-    private readonly StringBuilder _errors = new();
+    private readonly StringBuilder _stderrTail = new();
     private readonly Task _draining;
     private volatile bool _disposed;
 
     private McpProcess(Process process)
     {
         _process = process;
-        _draining = DrainErrorsAsync();
+        _draining = DrainStderrAsync();
     }
 
     /// <summary>The server's standard input, which receives requests.</summary>
@@ -65,13 +65,13 @@ internal sealed class McpProcess : IAsyncDisposable
     public bool HasExited => _disposed || _process.HasExited;
 
     /// <summary>The most recent output on the server's standard error.</summary>
-    public string Errors
+    public string StderrTail
     {
         get
         {
-            lock (_errors)
+            lock (_stderrTail)
             {
-                return _errors.ToString().Trim();
+                return _stderrTail.ToString().Trim();
             }
         }
     }
@@ -95,7 +95,7 @@ internal sealed class McpProcess : IAsyncDisposable
         }
 
         start.Environment.Clear();
-        foreach (var name in Inherited)
+        foreach (var name in InheritedVariables)
         {
             if (Environment.GetEnvironmentVariable(name) is { } value)
             {
@@ -131,7 +131,7 @@ internal sealed class McpProcess : IAsyncDisposable
             // The server already closed its end of the pipe.
         }
 
-        using var grace = new CancellationTokenSource(Grace);
+        using var grace = new CancellationTokenSource(ExitGracePeriod);
         try
         {
             await _process.WaitForExitAsync(grace.Token).ConfigureAwait(false);
@@ -147,18 +147,18 @@ internal sealed class McpProcess : IAsyncDisposable
     }
 
     // Standard error must be drained, or the server blocks when the pipe fills up.
-    private async Task DrainErrorsAsync()
+    private async Task DrainStderrAsync()
     {
         var buffer = new char[1024];
         int read;
         while ((read = await _process.StandardError.ReadAsync(buffer).ConfigureAwait(false)) > 0)
         {
-            lock (_errors)
+            lock (_stderrTail)
             {
-                _errors.Append(buffer, 0, read);
-                if (_errors.Length > ErrorTail)
+                _stderrTail.Append(buffer, 0, read);
+                if (_stderrTail.Length > MaxStderrLength)
                 {
-                    _errors.Remove(0, _errors.Length - ErrorTail);
+                    _stderrTail.Remove(0, _stderrTail.Length - MaxStderrLength);
                 }
             }
         }

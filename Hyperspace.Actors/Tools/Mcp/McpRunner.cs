@@ -20,14 +20,14 @@ namespace Hyperspace.Actors.Tools.Mcp;
 internal sealed record McpToolConfiguration(string Server, string Tool, string Pin)
 {
     // Each call parses its tool's configuration twice. An entry is collected together with its tool.
-    private static readonly ConditionalWeakTable<string, McpToolConfiguration> Parsed = [];
+    private static readonly ConditionalWeakTable<string, McpToolConfiguration> ParseCache = [];
 
     /// <summary>Whether the server keeps no state between calls, which allows followers to run it too.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsStateless { get; init; }
 
     public static McpToolConfiguration Parse(string configuration) =>
-        Parsed.GetValue(configuration, static text => JsonSerializer.Deserialize<McpToolConfiguration>(text, JsonSerializerOptions.Web)!);
+        ParseCache.GetValue(configuration, static text => JsonSerializer.Deserialize<McpToolConfiguration>(text, JsonSerializerOptions.Web)!);
 
     public override string ToString() => JsonSerializer.Serialize(this, JsonSerializerOptions.Web);
 }
@@ -35,16 +35,16 @@ internal sealed record McpToolConfiguration(string Server, string Tool, string P
 /// <summary>The runner for provider type "mcp". Calls a tool of a registered MCP server in this process or on a follower.</summary>
 /// <param name="servers">The MCP servers that run in this process.</param>
 /// <param name="processes">Selects the process that runs each call.</param>
-internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) : IToolRunner
+internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processes) : IToolRunner
 {
     public const string TypeName = "mcp";
 
     // The prefix that the client library adds to every server error message.
-    private const string Remote = "Request failed (remote): ";
+    private const string RemoteErrorPrefix = "Request failed (remote): ";
 
     public string Type => TypeName;
 
-    public Refusal? Accept(string configuration) =>
+    public Refusal? Validate(string configuration) =>
         McpToolConfiguration.Parse(configuration) is { Server.Length: > 0, Tool.Length: > 0, Pin.Length: 64 }
             ? null
             : new Refusal(ErrorCodes.InvalidParams, "MCP tools cannot be registered directly. Use bridge.registerMCPServer.");
@@ -52,15 +52,15 @@ internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) 
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
         (await ResolveAsync(definition, McpToolConfiguration.Parse(configuration), cancellationToken).ConfigureAwait(false)).Refusal;
 
-    public async Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
     {
         var config = McpToolConfiguration.Parse(configuration);
         using var place = processes.Take(config.IsStateless ? config.Server : null);
         if (place.Process is { } other)
         {
             if (
-                servers.SpecOf(config.Server) is { } spec
-                && await other.RunAsync(config.Server, CallOf(spec, config, parameters), cancellationToken).ConfigureAwait(false) is { } run
+                servers.FindSpec(config.Server) is { } spec
+                && await other.RunAsync(config.Server, CreateStandbyCall(spec, config, parameters), cancellationToken).ConfigureAwait(false) is { } run
             )
             {
                 return run;
@@ -74,35 +74,35 @@ internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) 
             var (connection, refusal) = await ResolveAsync(definition, config, cancellationToken).ConfigureAwait(false);
             if (connection is null)
             {
-                return ToolRun.Failure(refusal!.Code, refusal.Message);
+                return ToolRunResult.Failure(refusal!.Code, refusal.Message);
             }
 
             try
             {
-                return McpResults.ToRun(await connection.CallAsync(config.Tool, parameters, cancellationToken).ConfigureAwait(false));
+                return McpResultConverter.ToResult(await connection.CallAsync(config.Tool, parameters, cancellationToken).ConfigureAwait(false));
             }
-            catch (McpProtocolException e) when (attempt == 0 && IsLostSession(e))
+            catch (McpProtocolException e) when (attempt == 0 && IsSessionExpired(e))
             {
                 await servers.DropAsync(config.Server, connection).ConfigureAwait(false);
             }
             catch (McpProtocolException e)
             {
-                return ToolRun.Failure(ErrorCodes.ToolFailed, WordsOf(e));
+                return ToolRunResult.Failure(ErrorCodes.ToolFailed, GetErrorMessage(e));
             }
-            catch (Exception e) when (McpServers.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
+            catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
             {
-                var neverArrived = NeverArrived(e);
-                if (neverArrived || !connection.IsAlive)
+                var wasNotDelivered = WasNotDelivered(e);
+                if (wasNotDelivered || !connection.IsAlive)
                 {
                     await servers.DropAsync(config.Server, connection).ConfigureAwait(false);
                 }
 
-                if (attempt == 0 && neverArrived)
+                if (attempt == 0 && wasNotDelivered)
                 {
                     continue;
                 }
 
-                return ToolRun.Failure(ErrorCodes.BridgeFailed, $"The connection to the MCP server failed, so it is unknown whether the tool ran: {e.Message}");
+                return ToolRunResult.Failure(ErrorCodes.BridgeFailed, $"The connection to the MCP server failed, so it is unknown whether the tool ran: {e.Message}");
             }
         }
     }
@@ -131,7 +131,7 @@ internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) 
         }
 
         // Earlier builds computed pins differently, so on a mismatch compare against the approved definition.
-        return tool.Pin == config.Pin || tool.ChangesSince(definition) is not { } changes
+        return tool.Pin == config.Pin || tool.DescribeChangesSince(definition) is not { } changes
             ? (connection, null)
             : (
                 null,
@@ -143,7 +143,7 @@ internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) 
             );
     }
 
-    private static StandbyCall CallOf(McpServerSpec spec, McpToolConfiguration config, string parameters) =>
+    private static StandbyCall CreateStandbyCall(McpServerSpec spec, McpToolConfiguration config, string parameters) =>
         new()
         {
             Url = spec.Url,
@@ -155,18 +155,18 @@ internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) 
             Traceparent = TraceContext.Current ?? "",
         };
 
-    private static string WordsOf(McpProtocolException e)
+    private static string GetErrorMessage(McpProtocolException e)
     {
-        var words = e.Message.StartsWith(Remote, StringComparison.Ordinal) ? e.Message[Remote.Length..] : e.Message;
-        return (int)e.ErrorCode == McpMessageStream.Unusable ? words : $"The MCP server rejected the call ({(int)e.ErrorCode}): {words}";
+        var serverMessage = e.Message.StartsWith(RemoteErrorPrefix, StringComparison.Ordinal) ? e.Message[RemoteErrorPrefix.Length..] : e.Message;
+        return (int)e.ErrorCode == McpMessageStream.InvalidResponseCode ? serverMessage : $"The MCP server rejected the call ({(int)e.ErrorCode}): {serverMessage}";
     }
 
     // After a restart, server transports return these errors for old sessions, before any tool runs.
-    private static bool IsLostSession(McpProtocolException e) =>
+    private static bool IsSessionExpired(McpProtocolException e) =>
         (int)e.ErrorCode is -32000 or -32001 && e.Message.Contains("session", StringComparison.OrdinalIgnoreCase);
 
     // A call is safe to resend only if the server never received it.
-    private static bool NeverArrived(Exception e) =>
+    private static bool WasNotDelivered(Exception e) =>
         e
             is HttpRequestException { StatusCode: HttpStatusCode.NotFound }
                 or HttpRequestException { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } };

@@ -11,28 +11,28 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// <param name="spec">The server's connection settings.</param>
 /// <param name="time">The time provider.</param>
 /// <param name="previous">Completes when the instance that this one replaces has stopped. Two instances must not run concurrently.</param>
-/// <param name="listed">Invoked whenever the tool list changes.</param>
+/// <param name="onToolsListed">Invoked whenever the tool list changes.</param>
 /// <param name="warn">Receives a warning, with secrets redacted, when the server fails to start.</param>
-/// <param name="begin">Reports startup progress. Launchers such as npx download the server first, which can be slow.</param>
+/// <param name="beginWork">Reports startup progress. Launchers such as npx download the server first, which can be slow.</param>
 internal sealed class McpServer(
     McpServerSpec spec,
     TimeProvider time,
     Task previous,
-    Action<IReadOnlyCollection<McpTool>> listed,
+    Action<IReadOnlyCollection<McpTool>> onToolsListed,
     Action<string> warn,
-    BeginWork? begin
+    BeginWork? beginWork
 ) : IAsyncDisposable
 {
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stopping = new();
     private McpConnection? _connection;
-    private McpStart? _start;
+    private McpServerHandshake? _handshake;
     private Task _opening = Task.CompletedTask;
     private string _lastError = "";
-    private bool _wantsCredentials;
+    private bool _requiresCredentials;
     private int _failures;
     private DateTimeOffset _retryAt;
 
@@ -77,9 +77,9 @@ internal sealed class McpServer(
 
     /// <summary>Returns the open connection, starting the server if necessary, or a refusal if the server is unavailable.</summary>
     /// <param name="timeout">The maximum time to wait for the server to start.</param>
-    /// <param name="insist">Whether to start the server even during the backoff after a failure.</param>
+    /// <param name="ignoreBackoff">Whether to start the server even during the backoff after a failure.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the server's startup.</param>
-    public async Task<(McpConnection? Connection, Refusal? Refusal)> ConnectAsync(TimeSpan timeout, bool insist, CancellationToken cancellationToken)
+    public async Task<(McpConnection? Connection, Refusal? Refusal)> ConnectAsync(TimeSpan timeout, bool ignoreBackoff, CancellationToken cancellationToken)
     {
         Task opening;
         lock (_gate)
@@ -96,15 +96,15 @@ internal sealed class McpServer(
 
             if (_opening.IsCompleted)
             {
-                if (!insist && _retryAt > time.GetUtcNow())
+                if (!ignoreBackoff && _retryAt > time.GetUtcNow())
                 {
                     return (null, new Refusal(ErrorCodes.BridgeFailed, $"The MCP server is unavailable and will be retried after {_retryAt:O}. Last error: {_lastError}"));
                 }
 
                 var broken = _connection;
                 _connection = null;
-                _start = new McpStart(spec, time, listed);
-                _opening = Task.Run(() => OpenAsync(_start, broken), CancellationToken.None);
+                _handshake = new McpServerHandshake(spec, time, onToolsListed);
+                _opening = Task.Run(() => OpenAsync(_handshake, broken), CancellationToken.None);
             }
 
             opening = _opening;
@@ -116,7 +116,7 @@ internal sealed class McpServer(
         }
         catch (TimeoutException)
         {
-            return (null, new Refusal(ErrorCodes.BridgeStarting, $"{Waiting()} Try again shortly."));
+            return (null, new Refusal(ErrorCodes.BridgeStarting, $"{DescribeStartup()} Try again shortly."));
         }
 
         lock (_gate)
@@ -131,14 +131,14 @@ internal sealed class McpServer(
     /// <param name="name">The server name to report in the status.</param>
     public async Task<McpServerStatus> CheckAsync(string name)
     {
-        var (connection, refusal) = await ConnectAsync(CheckTimeout, insist: false, CancellationToken.None).ConfigureAwait(false);
+        var (connection, refusal) = await ConnectAsync(CheckTimeout, ignoreBackoff: false, CancellationToken.None).ConfigureAwait(false);
         if (connection is null)
         {
             lock (_gate)
             {
                 return refusal!.Code == ErrorCodes.BridgeStarting
-                    ? new McpServerStatus(name, StartingFor: _start!.Elapsed)
-                    : new McpServerStatus(name, _lastError, _wantsCredentials);
+                    ? new McpServerStatus(name, StartingFor: _handshake!.Elapsed)
+                    : new McpServerStatus(name, _lastError, _requiresCredentials);
             }
         }
 
@@ -148,10 +148,10 @@ internal sealed class McpServer(
             await connection.RelistAsync(limit.Token).ConfigureAwait(false);
             return new McpServerStatus(name);
         }
-        catch (Exception e) when (McpServers.IsServerFailure(e))
+        catch (Exception e) when (McpServerPool.IsServerFailure(e))
         {
-            var reason = limit.IsCancellationRequested ? $"The server did not respond within {CheckTimeout.TotalSeconds:0} s." : McpStart.ReasonOf(e);
-            return new McpServerStatus(name, spec.Redact(reason), McpStart.WantsCredentials(e));
+            var reason = limit.IsCancellationRequested ? $"The server did not respond within {CheckTimeout.TotalSeconds:0} s." : McpServerHandshake.DescribeFailure(e);
+            return new McpServerStatus(name, spec.Redact(reason), McpServerHandshake.IsAuthenticationFailure(e));
         }
     }
 
@@ -184,16 +184,16 @@ internal sealed class McpServer(
         _stopping.Dispose();
     }
 
-    private string Waiting()
+    private string DescribeStartup()
     {
-        var words = _start!.LastWords is { Length: > 0 } said ? $" Last output: {spec.Redact(said)}" : "";
+        var stderrNote = _handshake!.StderrTail is { Length: > 0 } stderr ? $" Last output: {spec.Redact(stderr)}" : "";
         return spec.Command is null
-            ? $"Still waiting for the MCP server at {spec.Label} to respond after {_start.Elapsed.TotalSeconds:0} s."
-            : $"The MCP server {spec.Label} is still starting after {_start.Elapsed.TotalSeconds:0} s. "
-                + $"The process is running and may be downloading dependencies.{words}";
+            ? $"Still waiting for the MCP server at {spec.Label} to respond after {_handshake.Elapsed.TotalSeconds:0} s."
+            : $"The MCP server {spec.Label} is still starting after {_handshake.Elapsed.TotalSeconds:0} s. "
+                + $"The process is running and may be downloading dependencies.{stderrNote}";
     }
 
-    private async Task OpenAsync(McpStart start, McpConnection? broken)
+    private async Task OpenAsync(McpServerHandshake handshake, McpConnection? broken)
     {
         await previous.ConfigureAwait(false);
         if (broken is not null)
@@ -201,29 +201,29 @@ internal sealed class McpServer(
             await broken.DisposeAsync().ConfigureAwait(false);
         }
 
-        using var limit = new CancellationTokenSource(McpServerSpec.LongestStart, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _stopping.Token);
-        using var work = begin?.Invoke(
+        using var limit = new CancellationTokenSource(McpServerSpec.StartupTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _stopping.Token);
+        using var work = beginWork?.Invoke(
             spec.Command is null ? $"Connecting to the MCP server at {spec.Label}" : $"Starting the MCP server {spec.Label}, which may download dependencies",
-            () => spec.Redact(start.LastWords)
+            () => spec.Redact(handshake.StderrTail)
         );
         try
         {
-            var connection = await start.OpenAsync(either.Token).ConfigureAwait(false);
+            var connection = await handshake.OpenAsync(linked.Token).ConfigureAwait(false);
             lock (_gate)
             {
                 (_connection, _failures) = (connection, 0);
             }
         }
-        catch (Exception e) when (McpServers.IsServerFailure(e))
+        catch (Exception e) when (McpServerPool.IsServerFailure(e))
         {
             lock (_gate)
             {
                 _lastError = spec.Redact(
-                    limit.IsCancellationRequested ? $"The server did not respond within {McpServerSpec.LongestStart.TotalMinutes:0} minutes." : e.Message
+                    limit.IsCancellationRequested ? $"The server did not respond within {McpServerSpec.StartupTimeout.TotalMinutes:0} minutes." : e.Message
                 );
-                _wantsCredentials = e.InnerException is { } last && McpStart.WantsCredentials(last);
-                _retryAt = time.GetUtcNow() + TimeSpan.FromSeconds(Math.Min(LongestPause.TotalSeconds, Math.Pow(2, _failures++)));
+                _requiresCredentials = e.InnerException is { } last && McpServerHandshake.IsAuthenticationFailure(last);
+                _retryAt = time.GetUtcNow() + TimeSpan.FromSeconds(Math.Min(MaxBackoff.TotalSeconds, Math.Pow(2, _failures++)));
             }
 
             if (!_stopping.IsCancellationRequested)

@@ -17,10 +17,10 @@ namespace Hyperspace.Actors.Tools.Mcp;
 internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IReadOnlyDictionary<string, string> Env)
 {
     /// <summary>The maximum time for a server to start, regardless of how long callers wait. Allows for downloading the server first.</summary>
-    public static readonly TimeSpan LongestStart = TimeSpan.FromMinutes(15);
+    public static readonly TimeSpan StartupTimeout = TimeSpan.FromMinutes(15);
 
     private const string StdioScheme = "stdio://";
-    private const int ShortestSecret = 6;
+    private const int MinSecretLength = 6;
 
     /// <summary>The headers to add to each request to an HTTP server.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ImmutableDictionary<string, string>.Empty;
@@ -38,7 +38,7 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     public string Label => Command is { } command ? $"'{Path.GetFileName(command)}'" : $"{Endpoint?.GetLeftPart(UriPartial.Authority)}";
 
     /// <summary>Validates the spec. Returns a refusal, or null if the spec is valid.</summary>
-    public Refusal? Check() =>
+    public Refusal? Validate() =>
         this switch
         {
             { Url.Length: > 2048 } => new Refusal(ErrorCodes.TooLarge, "The server's url exceeds 2048 characters."),
@@ -55,7 +55,7 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
                 ErrorCodes.InvalidParams,
                 "An HTTP server does not accept args or env. Use headers instead."
             ),
-            { Endpoint: not null } when Headers.Keys.FirstOrDefault(name => !IsHeader(name, Headers[name])) is { } bad => new Refusal(
+            { Endpoint: not null } when Headers.Keys.FirstOrDefault(name => !IsValidHeader(name, Headers[name])) is { } bad => new Refusal(
                 ErrorCodes.InvalidParams,
                 $"Invalid header '{bad}': the name or value is malformed, or the HTTP client sets this header itself."
             ),
@@ -71,14 +71,14 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
         Env
             .Values.Concat(Headers.Values)
             .Concat(Headers.Values.Select(v => v[(v.LastIndexOf(' ') + 1)..]))
-            .Where(secret => secret.Length >= ShortestSecret)
+            .Where(secret => secret.Length >= MinSecretLength)
             .OrderByDescending(secret => secret.Length)
             .Aggregate(text, (rest, secret) => rest.Replace(secret, "[secret]", StringComparison.Ordinal));
 
     private static bool IsSame(IReadOnlyDictionary<string, string> one, IReadOnlyDictionary<string, string> other) =>
         one.Count == other.Count && one.All(e => other.TryGetValue(e.Key, out var value) && value == e.Value);
 
-    private static bool IsHeader(string name, string value)
+    private static bool IsValidHeader(string name, string value)
     {
         using var request = new HttpRequestMessage();
         return name.Length <= 256

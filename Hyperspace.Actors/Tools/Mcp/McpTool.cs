@@ -16,16 +16,16 @@ internal sealed record McpTool(string Name, string Description, string InputSche
     private const int MaxChanges = 5;
 
     /// <summary>The reason that the bridge cannot run the tool, or null if the tool is supported.</summary>
-    public string? Unusable { get; init; }
+    public string? UnusableReason { get; init; }
 
     /// <summary>
     /// The SHA-256 hash of the description and schema. The hash is stored at registration, so that a server cannot change the text that models see after
     /// approval (a "rug pull").
     /// </summary>
-    public string Pin { get; } = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Description}\n{CanonicalSchema.TextOf(InputSchema)}")));
+    public string Pin { get; } = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Description}\n{CanonicalSchema.ToCanonicalString(InputSchema)}")));
 
     /// <summary>Returns a length-limited description of the differences from the approved definition, or null if there are none.</summary>
-    public string? ChangesSince(ToolDefinition approved)
+    public string? DescribeChangesSince(ToolDefinition approved)
     {
         var before = new McpTool(Name, approved.Description, approved.InputSchema);
         if (before.Pin == Pin)
@@ -33,10 +33,10 @@ internal sealed record McpTool(string Name, string Description, string InputSche
             return null;
         }
 
-        var changes = SchemaDifference.Between(approved.InputSchema, InputSchema).Take(MaxChanges + 1).Select(d => $"inputSchema{d}").ToList();
+        var changes = SchemaDifference.Compare(approved.InputSchema, InputSchema).Take(MaxChanges + 1).Select(d => $"inputSchema{d}").ToList();
         if (approved.Description != Description)
         {
-            changes.Insert(0, $"description: {SchemaDifference.Change(approved.Description, Description)}");
+            changes.Insert(0, $"description: {SchemaDifference.FormatChange(approved.Description, Description)}");
         }
 
         return string.Join("; ", changes.Take(MaxChanges)) + (changes.Count > MaxChanges ? "; and more" : "");
@@ -44,19 +44,19 @@ internal sealed record McpTool(string Name, string Description, string InputSche
 
     /// <summary>Parses the tools in a <c>tools/list</c> response. Skips tools without a name, which cannot be called.</summary>
     /// <exception cref="FormatException">The response does not contain a tool list.</exception>
-    public static IEnumerable<McpTool> Read(JsonElement answer) =>
-        answer.ValueKind == JsonValueKind.Object && answer.TryGetProperty("tools", out var tools) && tools.ValueKind == JsonValueKind.Array
-            ? tools.EnumerateArray().Where(t => t.TextOf("name") is { Length: > 0 }).Select(Of)
+    public static IEnumerable<McpTool> ParseList(JsonElement response) =>
+        response.ValueKind == JsonValueKind.Object && response.TryGetProperty("tools", out var tools) && tools.ValueKind == JsonValueKind.Array
+            ? tools.EnumerateArray().Where(t => t.GetStringOrNull("name") is { Length: > 0 }).Select(Parse)
             : throw new FormatException("The server's tools/list response does not contain a tool list.");
 
-    private static McpTool Of(JsonElement tool)
+    private static McpTool Parse(JsonElement tool)
     {
-        var name = tool.TextOf("name")!;
-        var schema = tool.TryGetProperty("inputSchema", out var given) ? given.GetRawText() : """{"type":"object"}""";
-        return new McpTool(name, tool.TextOf("description") ?? tool.TextOf("title") ?? name, schema)
+        var name = tool.GetStringOrNull("name")!;
+        var schema = tool.TryGetProperty("inputSchema", out var schemaElement) ? schemaElement.GetRawText() : """{"type":"object"}""";
+        return new McpTool(name, tool.GetStringOrNull("description") ?? tool.GetStringOrNull("title") ?? name, schema)
         {
-            Unusable =
-                tool.TryGetProperty("execution", out var execution) && execution.TextOf("taskSupport") == "required"
+            UnusableReason =
+                tool.TryGetProperty("execution", out var execution) && execution.GetStringOrNull("taskSupport") == "required"
                     ? "it requires task-based execution (execution.taskSupport is \"required\"), which the bridge does not support"
                     : null,
         };

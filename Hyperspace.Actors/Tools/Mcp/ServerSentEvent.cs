@@ -6,10 +6,10 @@ namespace Hyperspace.Actors.Tools.Mcp;
 internal static class ServerSentEvent
 {
     /// <summary>Returns the event's <c>data</c> lines joined by newlines, or an empty buffer if there are none.</summary>
-    public static ReadOnlyMemory<byte> DataOf(ReadOnlyMemory<byte> text)
+    public static ReadOnlyMemory<byte> GetData(ReadOnlyMemory<byte> text)
     {
-        ReadOnlyMemory<byte> only = default;
-        ArrayBufferWriter<byte>? several = null;
+        ReadOnlyMemory<byte> firstLine = default;
+        ArrayBufferWriter<byte>? joined = null;
         while (!text.IsEmpty)
         {
             var end = text.Span.IndexOf((byte)'\n');
@@ -21,22 +21,22 @@ internal static class ServerSentEvent
             }
 
             line = line["data:".Length..];
-            if (only.IsEmpty)
+            if (firstLine.IsEmpty)
             {
-                only = line;
+                firstLine = line;
                 continue;
             }
 
-            if (several is null)
+            if (joined is null)
             {
-                several = new ArrayBufferWriter<byte>();
-                several.Write(only.Span);
+                joined = new ArrayBufferWriter<byte>();
+                joined.Write(firstLine.Span);
             }
 
-            several.Write("\n"u8);
-            several.Write(line.Span);
+            joined.Write("\n"u8);
+            joined.Write(line.Span);
         }
 
-        return several?.WrittenMemory ?? only;
+        return joined?.WrittenMemory ?? firstLine;
     }
 }

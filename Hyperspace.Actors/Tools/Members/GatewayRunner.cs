@@ -15,38 +15,38 @@ namespace Hyperspace.Actors.Tools.Members;
 /// <summary>A runner on a cluster member that delegates to the gateway when a tool needs the gateway's files, agents or MCP servers.</summary>
 /// <param name="cluster">The cluster that connects this member to the gateway.</param>
 /// <param name="type">The provider type.</param>
-/// <param name="here">The local runner for the provider type, or null if the member does not need one.</param>
-/// <param name="runsHere">
-/// Returns whether <paramref name="here"/> can run a tool configuration as well as the gateway can. If null, all tools run on the gateway.
+/// <param name="localRunner">The local runner for the provider type, or null if the member does not need one.</param>
+/// <param name="canRunLocally">
+/// Returns whether <paramref name="localRunner"/> can run a tool configuration as well as the gateway can. If null, all tools run on the gateway.
 /// </param>
-internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunner? here = null, Func<string, bool>? runsHere = null) : IToolRunner
+internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunner? localRunner = null, Func<string, bool>? canRunLocally = null) : IToolRunner
 {
     public string Type => type;
 
-    public TimeSpan LongestRun => here?.LongestRun ?? ToolLimits.RunTime;
+    public TimeSpan MaxRunDuration => localRunner?.MaxRunDuration ?? ToolLimits.MaxRunDuration;
 
     /// <summary>Registers the gateway's handlers that prepare and run tools for members.</summary>
     public static void Serve(PeerCluster cluster, ToolCatalog catalog)
     {
         cluster.Inbound.HandleUnary<Prepare>(
-            async (asked, stop) =>
+            async (request, stop) =>
                 await catalog
-                    .Runners.For(asked.Tool.Provider)
-                    .PrepareAsync(DefinitionOf(asked.Tool), asked.Tool.Provider.Configuration, stop)
+                    .Runners.GetRunner(request.Tool.Provider)
+                    .PrepareAsync(GetDefinition(request.Tool), request.Tool.Provider.Configuration, stop)
                     .ConfigureAwait(false)
         );
         cluster.Inbound.HandleUnary<Run>(
-            async (asked, stop) =>
+            async (request, stop) =>
             {
-                var (started, provider, definition) = (Stopwatch.GetTimestamp(), asked.Tool.Provider, DefinitionOf(asked.Tool));
-                var call = new PricedCall(new CallKey(asked.Caller, asked.RequestId), ToolPrice.From(definition));
-                var run = await catalog.Runners.For(provider).RunAsync(definition, provider.Configuration, asked.Parameters, call, stop).ConfigureAwait(false);
+                var (started, provider, definition) = (Stopwatch.GetTimestamp(), request.Tool.Provider, GetDefinition(request.Tool));
+                var call = new PricedCall(new CallKey(request.Caller, request.RequestId), ToolPrice.From(definition));
+                var run = await catalog.Runners.GetRunner(provider).RunAsync(definition, provider.Configuration, request.Parameters, call, stop).ConfigureAwait(false);
                 return new Ran(run.ToOutcome(Stopwatch.GetElapsedTime(started)));
             }
         );
 
         // A paid call must run even if the tool has since been changed or removed.
-        ToolDefinition DefinitionOf(Tool tool) =>
+        ToolDefinition GetDefinition(Tool tool) =>
             catalog.State.Tools.GetValueOrDefault(tool.Name) is { } known && known.Provider == tool.Provider
                 ? known.Definition with
                 {
@@ -55,20 +55,20 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
                 : new ToolDefinition(tool.Name, "", [], "{}", tool.Price);
     }
 
-    public Refusal? Accept(string configuration) => throw new InvalidOperationException("Only the gateway can register tools.");
+    public Refusal? Validate(string configuration) => throw new InvalidOperationException("Only the gateway can register tools.");
 
-    public string WithCaller(string parameters, PeerId? caller) => here?.WithCaller(parameters, caller) ?? parameters;
+    public string WithCaller(string parameters, PeerId? caller) => localRunner?.WithCaller(parameters, caller) ?? parameters;
 
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
-        runsHere?.Invoke(configuration) == true
-            ? await here!.PrepareAsync(definition, configuration, cancellationToken).ConfigureAwait(false)
+        canRunLocally?.Invoke(configuration) == true
+            ? await localRunner!.PrepareAsync(definition, configuration, cancellationToken).ConfigureAwait(false)
             : (Refusal?)
-                await cluster.Outbound.AskAsync(cluster.Gateway, new Prepare(ToolOf(definition, configuration)), cancellationToken).ConfigureAwait(false);
+                await cluster.Outbound.AskAsync(cluster.Gateway, new Prepare(CreateToolReference(definition, configuration)), cancellationToken).ConfigureAwait(false);
 
-    public Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
+    public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
         throw new InvalidOperationException("A cluster member can run a tool only on behalf of a caller.");
 
-    public async Task<ToolRun> RunAsync(
+    public async Task<ToolRunResult> RunAsync(
         ToolDefinition definition,
         string configuration,
         string parameters,
@@ -76,23 +76,23 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
         CancellationToken cancellationToken
     )
     {
-        if (runsHere?.Invoke(configuration) == true)
+        if (canRunLocally?.Invoke(configuration) == true)
         {
-            return await here!.RunAsync(definition, configuration, parameters, call, cancellationToken).ConfigureAwait(false);
+            return await localRunner!.RunAsync(definition, configuration, parameters, call, cancellationToken).ConfigureAwait(false);
         }
 
         try
         {
-            var run = new Run(ToolOf(definition, configuration), parameters, call.Key.Caller, call.Key.RequestId);
-            return ToolRun.Of(((Ran)(await cluster.Outbound.AskAsync(cluster.Gateway, run, cancellationToken).ConfigureAwait(false))!).Outcome);
+            var run = new Run(CreateToolReference(definition, configuration), parameters, call.Key.Caller, call.Key.RequestId);
+            return ToolRunResult.FromOutcome(((Ran)(await cluster.Outbound.AskAsync(cluster.Gateway, run, cancellationToken).ConfigureAwait(false))!).Outcome);
         }
         catch (RpcException e)
         {
-            return ToolRun.Failure(ErrorCodes.Internal, e.Message);
+            return ToolRunResult.Failure(ErrorCodes.Internal, e.Message);
         }
     }
 
-    private Tool ToolOf(ToolDefinition definition, string configuration) => new(definition.Name, definition.Price, new ToolProvider(type, configuration));
+    private Tool CreateToolReference(ToolDefinition definition, string configuration) => new(definition.Name, definition.Price, new ToolProvider(type, configuration));
 
     /// <summary>A reference to a tool. Omits the description and schema, which the gateway already has.</summary>
     internal sealed record Tool(string Name, Contracts.Money.Amount Price, ToolProvider Provider) : IInternalMessage;

@@ -27,7 +27,7 @@ internal sealed record ServeInvocation(string Caller, byte[] Payload, DateTimeOf
 /// <summary>A response frame of <c>tool.invoke</c>.</summary>
 internal sealed record InvocationFrame(byte[] Payload) : ILargePart
 {
-    public bool IsLarge => Payload.Length >= ResponseBudget.Large;
+    public bool IsLarge => Payload.Length >= ResponseBudget.LargeThresholdBytes;
 
     /// <summary>
     /// Returns whether this frame accepts a payment, in which case another frame follows. Reads only the first field, because an outcome can be large.
@@ -39,30 +39,30 @@ internal sealed record InvocationFrame(byte[] Payload) : ILargePart
 /// Routes each <c>tool.invoke</c> from the gateway to the process that hosts the voucher's channel, or the caller's entity if there is no voucher. A retry
 /// therefore reaches the process that has the original run, and a channel fails together with the runs that it paid for.
 /// </summary>
-internal sealed class InvocationRouter(PeerCluster cluster, ToolCalls calls, ToolCatalog catalog, IReadOnlyActorRegistry registry)
+internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls calls, ToolCatalog catalog, IReadOnlyActorRegistry registry)
 {
-    private readonly ResponseBudget _underway = new();
+    private readonly ResponseBudget _responseBudget = new();
 
     /// <summary>Registers this process's handler for routed calls.</summary>
     /// <param name="cluster">The cluster that this process belongs to.</param>
     /// <param name="handler">The handler that serves the calls.</param>
-    /// <param name="copy">This member's read copy of the tool registry, or null on the gateway.</param>
+    /// <param name="readCopy">This member's read copy of the tool registry, or null on the gateway.</param>
     /// <param name="status">The process status that counts served calls.</param>
     /// <param name="time">The time provider.</param>
-    public static void Serve(PeerCluster cluster, ToolInvokeHandler handler, RegistryCopy? copy, ProcessStatus? status, TimeProvider time)
+    public static void Serve(PeerCluster cluster, ToolInvokeHandler handler, ToolRegistryReadCopy? readCopy, ProcessStatus? status, TimeProvider time)
     {
         cluster.Inbound.Handle<ServeInvocation>(ServeAsync);
 
         async IAsyncEnumerable<object> ServeAsync(ServeInvocation call, [EnumeratorCancellation] CancellationToken stop)
         {
-            if (copy is not null && !await copy.ReachesAsync(call.RegistryVersion, time, stop).ConfigureAwait(false))
+            if (readCopy is not null && !await readCopy.WaitForVersionAsync(call.RegistryVersion, time, stop).ConfigureAwait(false))
             {
                 throw new RpcException(RpcStatus.Unavailable, "The process serving this call has not received the current tool registry yet. Try again.");
             }
 
             status?.IncrementServedCalls();
-            var asked = new RpcCall(PeerId.Parse(call.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
-            await foreach (var frame in handler.InvokeAsync(asked, stop).ConfigureAwait(false))
+            var rpcCall = new RpcCall(PeerId.Parse(call.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
+            await foreach (var frame in handler.InvokeAsync(rpcCall, stop).ConfigureAwait(false))
             {
                 yield return new InvocationFrame(frame.ToArray());
             }
@@ -72,9 +72,9 @@ internal sealed class InvocationRouter(PeerCluster cluster, ToolCalls calls, Too
     /// <summary>Serves <c>tool.invoke</c>.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (request, caller) = (ToolCalls.Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId), call.Caller.ToString());
-        using var counted = await calls.TryBeginAsync(cancellationToken).ConfigureAwait(false);
-        if (ToolInvokeHandler.Objection(counted, _underway, caller) is { } refused)
+        var (request, caller) = (InboundToolCalls.Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId), call.Caller.ToString());
+        using var callScope = await calls.TryBeginAsync(cancellationToken).ConfigureAwait(false);
+        if (ToolInvokeHandler.CheckAdmission(callScope, _responseBudget, caller) is { } refused)
         {
             yield return refused;
             yield break;
@@ -84,41 +84,41 @@ internal sealed class InvocationRouter(PeerCluster cluster, ToolCalls calls, Too
             ? (registry.Get<ActorKeys.PayeeChannels>(), cluster.GetShardUsage<ActorKeys.PayeeChannels>(), ChannelIds.ToId(voucher.ChannelId.Span).Value)
             : (registry.Get<CallerActor>(), cluster.GetShardUsage<CallerActor>(), caller);
         var serve = new ServeInvocation(caller, call.Payload.ToArray(), call.Deadline, catalog.Version);
-        var use = await shards.PinAsync(entityId, cancellationToken).ConfigureAwait(false);
-        var (last, goesOn) = ((byte[]?)null, request is { Voucher: null, ToEnd: true });
+        var shardPin = await shards.PinAsync(entityId, cancellationToken).ConfigureAwait(false);
+        var (finalFrame, runContinues) = ((byte[]?)null, request is { Voucher: null, ToEnd: true });
 
         // Call limits do not count a canceled call, even if it is still running in its process, so charge it to the response budget.
         IDisposable? abandoned = null;
-        var cancelling = cancellationToken.Register(() => abandoned = _underway.Count(caller, Math.Max(call.Payload.Length, ResponseBudget.Large)));
+        var cancelling = cancellationToken.Register(() => abandoned = _responseBudget.Track(caller, Math.Max(call.Payload.Length, ResponseBudget.LargeThresholdBytes)));
         try
         {
             await foreach (InvocationFrame frame in cluster.Outbound.CallAsync(region, entityId, serve, cancellationToken).ConfigureAwait(false))
             {
                 if (frame.IsPaymentAccepted())
                 {
-                    goesOn = true;
+                    runContinues = true;
                     yield return frame.Payload;
                 }
                 else
                 {
-                    last = frame.Payload;
+                    finalFrame = frame.Payload;
                 }
             }
         }
         finally
         {
             // The run continues, and the caller may retry to get its result.
-            if (last is null && goesOn && cancellationToken.IsCancellationRequested)
+            if (finalFrame is null && runContinues && cancellationToken.IsCancellationRequested)
             {
-                shards.PinFor(entityId, catalog.State.Tools.TryGetValue(request.Tool, out var tool) ? calls.LongestRunOf(tool) : TimeSpan.Zero);
+                shards.PinFor(entityId, catalog.State.Tools.TryGetValue(request.Tool, out var tool) ? calls.GetMaxRunDuration(tool) : TimeSpan.Zero);
             }
 
             await cancelling.DisposeAsync().ConfigureAwait(false);
             abandoned?.Dispose();
-            use.Dispose();
+            shardPin.Dispose();
         }
 
-        using var sent = _underway.Count(caller, last!.Length);
-        yield return last;
+        using var trackedResponse = _responseBudget.Track(caller, finalFrame!.Length);
+        yield return finalFrame;
     }
 }

@@ -40,31 +40,31 @@ internal static class MemberToolsExtensions
             .WithActors(
                 (system, registry, resolver) =>
                 {
-                    var peer = new Provider(
+                    var peer = new ProviderServices(
                         resolver.GetService<PeerIdentity>(),
                         resolver.GetService<PeerOptions>(),
                         resolver.GetService<HybridClock>(),
                         resolver.GetService<TimeProvider>()
                     );
                     var cluster = PeerCluster.For(system)!;
-                    var http = new HttpRunner(new SignedRequests(peer.Identity, peer.Time));
+                    var http = new HttpRunner(new ToolRequestSigner(peer.Identity, peer.Time));
                     system.CloseAfterTermination(http.Dispose);
 
                     // A loopback URL refers to the gateway's machine, where the tool was registered.
-                    var isBesideGateway = cluster.GatewayAddress!.Host == Akka.Cluster.Cluster.Get(system).SelfAddress.Host;
+                    var isOnGatewayHost = cluster.GatewayAddress!.Host == Akka.Cluster.Cluster.Get(system).SelfAddress.Host;
                     var runners = new ToolRunners([
-                        new GatewayRunner(cluster, http.Type, http, configuration => isBesideGateway || !HttpRunner.IsOnThisMachine(configuration)),
+                        new GatewayRunner(cluster, http.Type, http, configuration => isOnGatewayHost || !HttpRunner.HasMachineLocalUrl(configuration)),
                         new GatewayRunner(cluster, AgentRunner.TypeName, new AgentRunner(registry)),
                         new GatewayRunner(cluster, BuiltinRunner.TypeName),
                         new GatewayRunner(cluster, McpRunner.TypeName),
                         new GatewayRunner(cluster, A2aRunner.TypeName),
                     ]);
                     var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache());
-                    var news = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-                    var (log, outcomes) = (Logging.GetLogger(system, typeof(ToolInvokeHandler)), new OutcomeCache(PaidOutcomes.For(system)));
-                    var calls = new ToolCalls(peer, catalog, system.Report, news);
-                    var handler = ToolInvokeHandler.Of(calls, registry, outcomes, new ResponseBudget(), peer.Time, log);
-                    InvocationRouter.Serve(cluster, handler, new RegistryCopy(system, catalog), peer.Options.Database?.Status, peer.Time);
+                    var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
+                    var (log, outcomes) = (Logging.GetLogger(system, typeof(ToolInvokeHandler)), new ToolResultCache(PaidOutcomes.For(system)));
+                    var calls = new InboundToolCalls(peer, catalog, system.Report, callLog);
+                    var handler = ToolInvokeHandler.Create(calls, registry, outcomes, new ResponseBudget(), peer.Time, log);
+                    InvocationRouter.Serve(cluster, handler, new ToolRegistryReadCopy(system, catalog), peer.Options.Database?.Status, peer.Time);
                 }
             )
             .WithCallers();

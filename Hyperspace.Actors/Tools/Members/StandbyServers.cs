@@ -18,12 +18,12 @@ internal sealed class StandbyServers : IAsyncDisposable
     /// <param name="warn">Receives a warning, with secrets redacted, when a server fails to start.</param>
     public StandbyServers(TimeProvider time, Action<string> warn)
     {
-        (_time, All) = (time, new McpServers(time, warn));
+        (_time, All) = (time, new McpServerPool(time, warn));
         _timer = time.CreateTimer(_ => EndUnused(), null, Look, Look);
     }
 
     /// <summary>The pool of servers.</summary>
-    public McpServers All { get; }
+    public McpServerPool All { get; }
 
     /// <summary>Marks a server as in use until the returned object is disposed.</summary>
     public Use Take(McpServerSpec spec)

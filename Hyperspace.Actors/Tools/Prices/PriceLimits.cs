@@ -9,17 +9,17 @@ internal static class PriceLimits
 {
     /// <summary>Validates a price against the call's maximum price or the last quote. Returns a refusal, or null if the price may be paid.</summary>
     /// <param name="price">The tool's current price.</param>
-    /// <param name="allowed">The maximum price that the call allows, or null if the call specifies none.</param>
-    /// <param name="known">The price that this peer last quoted or paid, or null if there is none.</param>
-    public static Refusal? Check(ToolPrice price, ToolPrice? allowed, ToolPrice? known)
+    /// <param name="maxPrice">The maximum price that the call allows, or null if the call specifies none.</param>
+    /// <param name="quote">The price that this peer last quoted or paid, or null if there is none.</param>
+    public static Refusal? Validate(ToolPrice price, ToolPrice? maxPrice, ToolPrice? quote)
     {
-        var limit = allowed ?? known;
-        if (price.Amount.IsZero || (limit is { } most && price.IsWithin(most)))
+        var limit = maxPrice ?? quote;
+        if (price.Amount.IsZero || (limit is { } maximum && price.IsWithin(maximum)))
         {
             return null;
         }
 
-        var (code, message) = (allowed, known) switch
+        var (code, message) = (maxPrice, quote) switch
         {
             ({ } agreed, _) => (ErrorCodes.PriceChanged, $"The tool costs {price}, which exceeds the call's maximum price of {agreed}."),
             (_, { } last) => (ErrorCodes.PriceChanged, $"The tool now costs {price}, but its last quoted or paid price was {last}."),

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Tools.Registry;
 /// </summary>
 internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache schemas)
 {
-    private readonly TaskCompletionSource _read = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _version;
     private volatile ToolRegistryState _state = ToolRegistryState.Empty;
 
@@ -26,7 +26,7 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
     public SchemaCache Schemas { get; } = schemas;
 
     /// <summary>A task that completes when the registry has been loaded from its journal.</summary>
-    public Task Read => _read.Task;
+    public Task Loaded => _loaded.Task;
 
     /// <summary>
     /// The tools available only to this peer's agents. Other peers cannot discover, call or buy them, because they are never part of <see cref="State"/>.
@@ -36,7 +36,7 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
     /// <summary>
     /// Finds a tool by name for one of this peer's agents. Registered tools take precedence over local-only tools. Returns null if there is no such tool.
     /// </summary>
-    public RegisteredTool? FindOwn(string name) => State.Tools.GetValueOrDefault(name) ?? Local.FirstOrDefault(tool => tool.Definition.Name == name);
+    public RegisteredTool? FindForLocalCall(string name) => State.Tools.GetValueOrDefault(name) ?? Local.FirstOrDefault(tool => tool.Definition.Name == name);
 
     /// <summary>The number of times that <see cref="State"/> has been set.</summary>
     public long Version => Interlocked.Read(ref _version);
@@ -49,7 +49,7 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
         {
             _state = value;
             Interlocked.Increment(ref _version);
-            _read.TrySetResult();
+            _loaded.TrySetResult();
         }
     }
 }

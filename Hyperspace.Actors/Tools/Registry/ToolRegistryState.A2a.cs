@@ -12,24 +12,24 @@ internal sealed partial record ToolRegistryState
     /// Registers an A2A agent as a tool, using the name in its card. Replaces an earlier announcement of the same agent. If a different tool has that name, a
     /// numeric suffix is added to the agent's name.
     /// </summary>
-    public ToolDecision Decide(ReadCard read)
+    public ToolDecision Decide(AgentCardReadResult read)
     {
         if (read.Profile is not { } profile)
         {
             return ToolDecision.Refused(read.Refusal!);
         }
 
-        var configuration = new A2aConfiguration(profile.Interface, read.Command.Headers, read.IsForeign);
-        if (configuration.Endpoint.Check() is { } refusal)
+        var configuration = new A2aConfiguration(profile.Interface, read.Command.Headers, read.IsUntrusted);
+        if (configuration.Endpoint.Validate() is { } refusal)
         {
             return ToolDecision.Refused(refusal);
         }
 
         var capabilities = read.Command.Capabilities.Concat(profile.Tags).Distinct(StringComparer.Ordinal);
         var definition = new ToolDefinition(
-            Enumerable.Range(1, int.MaxValue).Select(i => i == 1 ? profile.Name : $"{profile.Name}-{i}").First(name => IsFreeFor(name, profile.Interface)),
-            profile.Unusable is null ? profile.Description : $"(Discoverable but not callable: {profile.Unusable}) {profile.Description}",
-            [.. capabilities.Take(Math.Max(ToolRules.MaxCapabilities, read.Command.Capabilities.Count))],
+            Enumerable.Range(1, int.MaxValue).Select(i => i == 1 ? profile.Name : $"{profile.Name}-{i}").First(name => IsNameAvailable(name, profile.Interface)),
+            profile.UnusableReason is null ? profile.Description : $"(Discoverable but not callable: {profile.UnusableReason}) {profile.Description}",
+            [.. capabilities.Take(Math.Max(ToolValidation.MaxCapabilities, read.Command.Capabilities.Count))],
             A2aRunner.InputSchema,
             read.Command.Price
         )
@@ -45,7 +45,7 @@ internal sealed partial record ToolRegistryState
     }
 
     // A card without an address counts as the same agent as a later card that adds the address.
-    private bool IsFreeFor(string name, AgentInterface? agent)
+    private bool IsNameAvailable(string name, AgentInterface? agent)
     {
         if (!Tools.TryGetValue(name, out var tool))
         {

@@ -12,15 +12,15 @@ namespace Hyperspace.Actors.Tools.Registry;
 /// <summary>A command that registers the tools of a connected MCP server.</summary>
 /// <param name="Spec">The server's connection settings.</param>
 /// <param name="ServerName">The name that the server reports.</param>
-/// <param name="Listed">The tools that the server lists.</param>
-/// <param name="Wanted">The names of the tools to register, or null for all tools.</param>
+/// <param name="ListedTools">The tools that the server lists.</param>
+/// <param name="SelectedTools">The names of the tools to register, or null for all tools.</param>
 /// <param name="Price">The price of each tool.</param>
 /// <param name="Capabilities">The capability tags of each tool.</param>
 internal sealed record AttachMcpServer(
     McpServerSpec Spec,
     string ServerName,
-    IReadOnlyList<McpTool> Listed,
-    IReadOnlyList<string>? Wanted,
+    IReadOnlyList<McpTool> ListedTools,
+    IReadOnlyList<string>? SelectedTools,
     Amount Price,
     IReadOnlyList<string> Capabilities
 )
@@ -34,8 +34,8 @@ internal sealed record AttachMcpServer(
 
 /// <summary>The current tool list of a registered MCP server.</summary>
 /// <param name="Key">The server's key.</param>
-/// <param name="Listed">The tools that the server lists.</param>
-internal sealed record FollowMcpServer(string Key, IReadOnlyCollection<McpTool> Listed);
+/// <param name="ListedTools">The tools that the server lists.</param>
+internal sealed record McpToolsListed(string Key, IReadOnlyCollection<McpTool> ListedTools);
 
 /// <summary>The registry logic for MCP tools: selects the tools to offer and keeps them in sync with each server's tool list.</summary>
 internal sealed partial record ToolRegistryState
@@ -48,23 +48,23 @@ internal sealed partial record ToolRegistryState
     public ToolDecision Decide(AttachMcpServer command)
     {
         var key = command.Spec.Key;
-        if (command.Wanted?.FirstOrDefault(w => command.Listed.All(t => t.Name != w)) is { } absent)
+        if (command.SelectedTools?.FirstOrDefault(w => command.ListedTools.All(t => t.Name != w)) is { } absent)
         {
             return ToolDecision.Refused(
                 ErrorCodes.InvalidParams,
-                $"The MCP server has no tool '{absent}'. Available tools: {string.Join(", ", command.Listed.Select(t => t.Name).Take(50))}."
+                $"The MCP server has no tool '{absent}'. Available tools: {string.Join(", ", command.ListedTools.Select(t => t.Name).Take(50))}."
             );
         }
 
-        if (command.IsPriceOmitted && GivenAway(Tools.Values.Concat(Withdrawn.Values).Where(tool => ServerOf(tool) == key)) is { } priced)
+        if (command.IsPriceOmitted && RefuseIfPriced(Tools.Values.Concat(Withdrawn.Values).Where(tool => GetServerKey(tool) == key)) is { } priced)
         {
             return priced;
         }
 
         var offer = new McpOffer(command.Price, command.Capabilities) { IsStateless = command.IsStateless };
-        var prefix = Servers.TryGetValue(key, out var known) ? known.Prefix : FreePrefix(command.ServerName);
-        var server = new McpServerAdded(command.Spec, prefix) { All = command.Wanted is null ? offer : null };
-        var (added, skipped) = Offer(server, offer, command.Listed.Where(t => command.Wanted?.Contains(t.Name) != false));
+        var prefix = Servers.TryGetValue(key, out var known) ? known.Prefix : FindUnusedPrefix(command.ServerName);
+        var server = new McpServerAdded(command.Spec, prefix) { AllToolsOffer = command.SelectedTools is null ? offer : null };
+        var (added, skipped) = CreateToolEvents(server, offer, command.ListedTools.Where(t => command.SelectedTools?.Contains(t.Name) != false));
         if (added.Count == 0)
         {
             return ToolDecision.Refused(
@@ -73,12 +73,12 @@ internal sealed partial record ToolRegistryState
         }
 
         var names = added.ConvertAll(a => a.Tool.Definition.Name);
-        var removed = Tools.Where(t => ServerOf(t.Value) == key && !names.Contains(t.Key)).Select(t => new ToolRemoved(t.Key)).ToList();
+        var removed = Tools.Where(t => GetServerKey(t.Value) == key && !names.Contains(t.Key)).Select(t => new ToolRemoved(t.Key)).ToList();
         var total = Tools.Count - removed.Count + names.Count(n => !Tools.ContainsKey(n));
-        return total > ToolLimits.Tools
+        return total > ToolLimits.MaxTools
             ? ToolDecision.Refused(
                 ErrorCodes.TooLarge,
-                $"Registering this server would give the peer {total} tools; the maximum is {ToolLimits.Tools}. Select fewer tools in tools[]."
+                $"Registering this server would give the peer {total} tools; the maximum is {ToolLimits.MaxTools}. Select fewer tools in tools[]."
             )
             : new ToolDecision([.. removed, server, .. added], names, null) { Skipped = skipped };
     }
@@ -87,25 +87,25 @@ internal sealed partial record ToolRegistryState
     /// Syncs the registry with a server's tool list. Tools that are no longer listed are withdrawn, and are restored if they return unchanged. New tools are
     /// offered only if the server was registered with all its tools.
     /// </summary>
-    public ToolDecision Decide(FollowMcpServer command)
+    public ToolDecision Decide(McpToolsListed command)
     {
         if (!Servers.TryGetValue(command.Key, out var server))
         {
             return new ToolDecision([], [], null);
         }
 
-        var listed = command.Listed.ToDictionary(t => t.Name);
+        var listed = command.ListedTools.ToDictionary(t => t.Name);
         var (events, blocked) = (new List<IToolRegistryEvent>(), new List<Refusal>());
-        foreach (var (name, tool) in Tools.Concat(Withdrawn).Where(t => ServerOf(t.Value) == command.Key))
+        foreach (var (name, tool) in Tools.Concat(Withdrawn).Where(t => GetServerKey(t.Value) == command.Key))
         {
             var approved = McpToolConfiguration.Parse(tool.Provider.Configuration);
-            var now = listed.GetValueOrDefault(approved.Tool);
+            var current = listed.GetValueOrDefault(approved.Tool);
             var isOffered = Tools.ContainsKey(name);
-            if (now is null || (isOffered && now.Pin == approved.Pin))
+            if (current is null || (isOffered && current.Pin == approved.Pin))
             {
-                events.AddRange(now is null && isOffered ? [new ToolWithdrawn(name)] : []);
+                events.AddRange(current is null && isOffered ? [new ToolWithdrawn(name)] : []);
             }
-            else if (now.ChangesSince(tool.Definition) is { } changes)
+            else if (current.DescribeChangesSince(tool.Definition) is { } changes)
             {
                 blocked.Add(
                     new Refusal(ErrorCodes.BridgeFailed, $"Tool '{name}' is blocked because the MCP server changed it after registration. Changes: {changes}.")
@@ -114,37 +114,37 @@ internal sealed partial record ToolRegistryState
             else
             {
                 // The tool is listed again, or its pin was computed by an earlier build with a different algorithm.
-                events.Add(new ToolAdded(tool with { Provider = tool.Provider with { Configuration = (approved with { Pin = now.Pin }).ToString() } }));
+                events.Add(new ToolAdded(tool with { Provider = tool.Provider with { Configuration = (approved with { Pin = current.Pin }).ToString() } }));
             }
         }
 
-        var (added, skipped) = server.All is { } offer ? Offer(server, offer, command.Listed.Where(t => IsNew(NameOf(server.Prefix, t.Name)))) : ([], []);
-        var back = events.OfType<ToolAdded>().Count(a => !Tools.ContainsKey(a.Tool.Definition.Name));
-        var left = ToolLimits.Tools - Tools.Count - back + events.OfType<ToolWithdrawn>().Count();
-        events.AddRange(added.Take(Math.Max(0, left)));
+        var (added, skipped) = server.AllToolsOffer is { } offer ? CreateToolEvents(server, offer, command.ListedTools.Where(t => IsNew(CreateMcpToolName(server.Prefix, t.Name)))) : ([], []);
+        var restoredCount = events.OfType<ToolAdded>().Count(a => !Tools.ContainsKey(a.Tool.Definition.Name));
+        var remainingCapacity = ToolLimits.MaxTools - Tools.Count - restoredCount + events.OfType<ToolWithdrawn>().Count();
+        events.AddRange(added.Take(Math.Max(0, remainingCapacity)));
         return new ToolDecision(events, [.. events.OfType<ToolAdded>().Select(a => a.Tool.Definition.Name)], null) { Skipped = [.. blocked, .. skipped] };
     }
 
-    private bool IsNew(string name) => !Tools.ContainsKey(name) && !Withdrawn.ContainsKey(name) && !Unwanted.ContainsKey(name);
+    private bool IsNew(string name) => !Tools.ContainsKey(name) && !Withdrawn.ContainsKey(name) && !Excluded.ContainsKey(name);
 
     // Registering a server again clears its withdrawn and excluded tools.
-    private ToolRegistryState WithoutTraces(string key) =>
+    private ToolRegistryState WithoutInactiveTools(string key) =>
         this with
         {
-            Withdrawn = Withdrawn.RemoveRange(Withdrawn.Where(t => ServerOf(t.Value) == key).Select(t => t.Key)),
-            Unwanted = Unwanted.RemoveRange(Unwanted.Where(u => u.Value == key).Select(u => u.Key)),
+            Withdrawn = Withdrawn.RemoveRange(Withdrawn.Where(t => GetServerKey(t.Value) == key).Select(t => t.Key)),
+            Excluded = Excluded.RemoveRange(Excluded.Where(u => u.Value == key).Select(u => u.Key)),
         };
 
-    private static (List<ToolAdded> Added, List<Refusal> Skipped) Offer(McpServerAdded server, McpOffer offer, IEnumerable<McpTool> tools)
+    private static (List<ToolAdded> Added, List<Refusal> Skipped) CreateToolEvents(McpServerAdded server, McpOffer offer, IEnumerable<McpTool> tools)
     {
         var (added, skipped) = (new List<ToolAdded>(), new List<Refusal>());
         foreach (var tool in tools.OrderBy(t => t.Name, StringComparer.Ordinal))
         {
-            var (definition, refusal) = tool.Unusable is { } reason
+            var (definition, refusal) = tool.UnusableReason is { } reason
                 ? (null, new Refusal(ErrorCodes.InvalidParams, $"The bridge cannot run this tool: {reason}."))
-                : ToolRules.Normalise(
-                    new ToolDefinition(NameOf(server.Prefix, tool.Name), tool.Description, offer.Capabilities, tool.InputSchema, offer.Price),
-                    checksItself: true
+                : ToolValidation.Normalize(
+                    new ToolDefinition(CreateMcpToolName(server.Prefix, tool.Name), tool.Description, offer.Capabilities, tool.InputSchema, offer.Price),
+                    serverValidates: true
                 );
             if (definition is null)
             {
@@ -160,18 +160,18 @@ internal sealed partial record ToolRegistryState
     }
 
     // Models limit tool names to 128 characters. A truncated name gets a hash suffix so that long names stay distinct.
-    private static string NameOf(string prefix, string tool)
+    private static string CreateMcpToolName(string prefix, string tool)
     {
-        var name = $"{prefix}.{ToolRules.Sanitise(tool)}";
-        var exact = name.Length <= ToolRules.MaxName && ToolRules.IsName(tool);
+        var name = $"{prefix}.{ToolValidation.SanitizeName(tool)}";
+        var exact = name.Length <= ToolValidation.MaxNameLength && ToolValidation.IsValidName(tool);
         return exact
             ? name
-            : $"{name[..Math.Min(name.Length, ToolRules.MaxName - 9)]}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool)))[..8]}";
+            : $"{name[..Math.Min(name.Length, ToolValidation.MaxNameLength - 9)]}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool)))[..8]}";
     }
 
-    private string FreePrefix(string serverName)
+    private string FindUnusedPrefix(string serverName)
     {
-        var wanted = ToolRules.Sanitise(serverName.Contains('/', StringComparison.Ordinal) ? serverName[(serverName.LastIndexOf('/') + 1)..] : serverName);
+        var wanted = ToolValidation.SanitizeName(serverName.Contains('/', StringComparison.Ordinal) ? serverName[(serverName.LastIndexOf('/') + 1)..] : serverName);
         wanted = wanted.Length > 48 ? wanted[..48] : wanted;
         var candidates = Enumerable.Range(1, int.MaxValue).Select(i => i == 1 ? wanted : $"{wanted}-{i}");
         return candidates.First(p => Servers.Values.All(s => s.Prefix != p) && !Tools.Keys.Any(t => t.StartsWith(p + ".", StringComparison.Ordinal)));

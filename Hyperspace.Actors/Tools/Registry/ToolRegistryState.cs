@@ -24,7 +24,7 @@ internal sealed record ToolWithdrawn(string Name) : IToolRegistryEvent;
 internal sealed record McpServerAdded(McpServerSpec Spec, string Prefix) : IToolRegistryEvent
 {
     /// <summary>The price and tags for tools that the server adds later, or null if only selected tools were registered.</summary>
-    public McpOffer? All { get; init; }
+    public McpOffer? AllToolsOffer { get; init; }
 }
 
 /// <summary>The price and capability tags with which an MCP server's tools are offered.</summary>
@@ -49,7 +49,7 @@ internal sealed record ToolDecision(IReadOnlyList<IToolRegistryEvent> Events, IR
     /// <summary>One refusal for each tool that was skipped.</summary>
     public IReadOnlyList<Refusal> Skipped { get; init; } = [];
 
-    public static ToolDecision Of(string name, params IToolRegistryEvent[] events) => new(events, [name], null);
+    public static ToolDecision Accepted(string name, params IToolRegistryEvent[] events) => new(events, [name], null);
 
     public static ToolDecision Refused(Refusal refusal) => new([], [], refusal);
 
@@ -75,26 +75,26 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     /// <summary>
     /// The tools that were unregistered from an MCP server that was registered with all its tools. Maps each registered name to the server's key.
     /// </summary>
-    public ImmutableSortedDictionary<string, string> Unwanted { get; init; } =
+    public ImmutableSortedDictionary<string, string> Excluded { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal);
 
     /// <summary>Adds or replaces the description of a skill or agent. Repeating an identical description has no effect.</summary>
     public ToolDecision Decide(ToolCommands.RegisterCapability command)
     {
-        var (capability, refusal) = ToolRules.Normalise(new DescribedCapability(command.Type, command.Name, command.Description, command.Tags));
+        var (capability, refusal) = ToolValidation.Normalize(new DescribedCapability(command.Type, command.Name, command.Description, command.Tags));
         if (capability is null)
         {
             return ToolDecision.Refused(refusal!);
         }
 
         var known = Described.GetValueOrDefault(capability.Path);
-        if (known is null && Described.Count >= ToolLimits.Tools)
+        if (known is null && Described.Count >= ToolLimits.MaxTools)
         {
-            return ToolDecision.Refused(ErrorCodes.TooLarge, $"This peer already describes the maximum of {ToolLimits.Tools} skills and agents. Withdraw one first.");
+            return ToolDecision.Refused(ErrorCodes.TooLarge, $"This peer already describes the maximum of {ToolLimits.MaxTools} skills and agents. Withdraw one first.");
         }
 
         var same = known is not null && known with { Tags = [] } == capability with { Tags = [] } && known.Tags.SequenceEqual(capability.Tags);
-        return same ? ToolDecision.Of(capability.Path) : ToolDecision.Of(capability.Path, new CapabilityDescribed(capability));
+        return same ? ToolDecision.Accepted(capability.Path) : ToolDecision.Accepted(capability.Path, new CapabilityDescribed(capability));
     }
 
     /// <summary>Withdraws a skill, a described agent or an A2A agent.</summary>
@@ -107,38 +107,38 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
 
         var path = $"{command.Type}/{command.Name}";
         return Described.ContainsKey(path)
-            ? ToolDecision.Of(path, new CapabilityWithdrawn(path))
+            ? ToolDecision.Accepted(path, new CapabilityWithdrawn(path))
             : ToolDecision.Refused(ErrorCodes.NotFound, $"This peer does not describe {path}. Use matrix.search to list skills and agents.");
     }
 
     /// <summary>Registers or replaces a tool. Repeating an identical registration has no effect.</summary>
     public ToolDecision Decide(ToolCommands.Register command)
     {
-        var (definition, refusal) = ToolRules.Normalise(command.Definition);
+        var (definition, refusal) = ToolValidation.Normalize(command.Definition);
         if (definition is null)
         {
             return ToolDecision.Refused(refusal!);
         }
 
         var known = Tools.GetValueOrDefault(definition.Name);
-        if (known is null && Tools.Count >= ToolLimits.Tools)
+        if (known is null && Tools.Count >= ToolLimits.MaxTools)
         {
-            return ToolDecision.Refused(ErrorCodes.TooLarge, $"This peer already has the maximum of {ToolLimits.Tools} tools. Unregister a tool first.");
+            return ToolDecision.Refused(ErrorCodes.TooLarge, $"This peer already has the maximum of {ToolLimits.MaxTools} tools. Unregister a tool first.");
         }
 
-        if (command.IsPriceOmitted && known is not null && GivenAway([known]) is { } priced)
+        if (command.IsPriceOmitted && known is not null && RefuseIfPriced([known]) is { } priced)
         {
             return priced;
         }
 
         var tool = new RegisteredTool(definition, command.Provider);
-        return known is not null && IsSame(known, tool) ? ToolDecision.Of(definition.Name) : ToolDecision.Of(definition.Name, new ToolAdded(tool));
+        return known is not null && IsSame(known, tool) ? ToolDecision.Accepted(definition.Name) : ToolDecision.Accepted(definition.Name, new ToolAdded(tool));
     }
 
     /// <summary>
     /// Refuses a registration that omits the price and would make a priced tool free by accident. Returns null if all replaced tools are already free.
     /// </summary>
-    private static ToolDecision? GivenAway(IEnumerable<RegisteredTool> replaced) =>
+    private static ToolDecision? RefuseIfPriced(IEnumerable<RegisteredTool> replaced) =>
         replaced.FirstOrDefault(tool => !tool.Definition.Price.IsZero)?.Definition is { } priced
             ? ToolDecision.Refused(
                 ErrorCodes.InvalidParams,
@@ -152,13 +152,13 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     {
         if (!Tools.TryGetValue(command.Name, out var tool))
         {
-            return Unknown(command.Name);
+            return ToolNotFound(command.Name);
         }
 
         var price = new Amount(command.MicroUnits, command.Currency ?? tool.Definition.Price.Currency);
         return price == tool.Definition.Price
-            ? ToolDecision.Of(command.Name)
-            : ToolDecision.Of(command.Name, new ToolAdded(tool with { Definition = tool.Definition with { Price = price } }));
+            ? ToolDecision.Accepted(command.Name)
+            : ToolDecision.Accepted(command.Name, new ToolAdded(tool with { Definition = tool.Definition with { Price = price } }));
     }
 
     /// <summary>Removes a tool. Removing the last tool of an MCP server also removes the server.</summary>
@@ -166,17 +166,17 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     {
         if ((Tools.GetValueOrDefault(command.Name) ?? Withdrawn.GetValueOrDefault(command.Name)) is not { } tool)
         {
-            return Unknown(command.Name);
+            return ToolNotFound(command.Name);
         }
 
-        var orphan = ServerOf(tool) is { } key && !Tools.Values.Any(t => t != tool && ServerOf(t) == key) ? key : null;
+        var orphan = GetServerKey(tool) is { } key && !Tools.Values.Any(t => t != tool && GetServerKey(t) == key) ? key : null;
         return orphan is null
-            ? ToolDecision.Of(command.Name, new ToolRemoved(command.Name))
-            : ToolDecision.Of(command.Name, new ToolRemoved(command.Name), new McpServerRemoved(orphan));
+            ? ToolDecision.Accepted(command.Name, new ToolRemoved(command.Name))
+            : ToolDecision.Accepted(command.Name, new ToolRemoved(command.Name), new McpServerRemoved(orphan));
     }
 
-    public ToolRegistryState Apply(IToolRegistryEvent happened) =>
-        happened switch
+    public ToolRegistryState Apply(IToolRegistryEvent evt) =>
+        evt switch
         {
             ToolAdded added => this with
             {
@@ -187,31 +187,31 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             ToolWithdrawn withdrawn when Tools.TryGetValue(withdrawn.Name, out var tool) => this with
             {
                 Tools = Tools.Remove(withdrawn.Name),
-                Withdrawn = (Withdrawn.Count < ToolLimits.Tools ? Withdrawn : Withdrawn.Remove(Withdrawn.Keys.First())).SetItem(withdrawn.Name, tool),
+                Withdrawn = (Withdrawn.Count < ToolLimits.MaxTools ? Withdrawn : Withdrawn.Remove(Withdrawn.Keys.First())).SetItem(withdrawn.Name, tool),
             },
             ToolWithdrawn => this,
-            McpServerAdded server => WithoutTraces(server.Spec.Key) with { Servers = Servers.SetItem(server.Spec.Key, server) },
-            McpServerRemoved server => WithoutTraces(server.Key) with { Servers = Servers.Remove(server.Key) },
+            McpServerAdded server => WithoutInactiveTools(server.Spec.Key) with { Servers = Servers.SetItem(server.Spec.Key, server) },
+            McpServerRemoved server => WithoutInactiveTools(server.Key) with { Servers = Servers.Remove(server.Key) },
             CapabilityDescribed described => this with { Described = Described.SetItem(described.Capability.Path, described.Capability) },
             CapabilityWithdrawn withdrawn => this with { Described = Described.Remove(withdrawn.Path) },
-            _ => throw new ArgumentException($"{happened.GetType()} is not a tool registry event.", nameof(happened)),
+            _ => throw new ArgumentException($"{evt.GetType()} is not a tool registry event.", nameof(evt)),
         };
 
-    private static ToolDecision Unknown(string name) =>
+    private static ToolDecision ToolNotFound(string name) =>
         ToolDecision.Refused(ErrorCodes.ToolNotFound, $"This peer has no tool '{name}'. Use tool.list to see the registered tools.");
 
     private ToolRegistryState Remove(string name)
     {
-        var key = (Tools.GetValueOrDefault(name) ?? Withdrawn.GetValueOrDefault(name)) is { } tool ? ServerOf(tool) : null;
+        var key = (Tools.GetValueOrDefault(name) ?? Withdrawn.GetValueOrDefault(name)) is { } tool ? GetServerKey(tool) : null;
         return this with
         {
             Tools = Tools.Remove(name),
             Withdrawn = Withdrawn.Remove(name),
-            Unwanted = key is not null && Servers.GetValueOrDefault(key)?.All is not null ? Unwanted.SetItem(name, key) : Unwanted,
+            Excluded = key is not null && Servers.GetValueOrDefault(key)?.AllToolsOffer is not null ? Excluded.SetItem(name, key) : Excluded,
         };
     }
 
-    private static string? ServerOf(RegisteredTool tool) =>
+    private static string? GetServerKey(RegisteredTool tool) =>
         tool.Provider.Type == McpRunner.TypeName ? McpToolConfiguration.Parse(tool.Provider.Configuration).Server : null;
 
     private static bool IsSame(RegisteredTool a, RegisteredTool b) =>

@@ -33,7 +33,7 @@ internal static class ToolsJournal
             Servers = { state.Servers.Values.Select(ToEntry) },
             Described = { state.Described.Values.Select(ToEntry) },
             Withdrawn = { state.Withdrawn.Values.Select(ToEntry) },
-            Unwanted = { state.Unwanted },
+            Unwanted = { state.Excluded },
         };
 
     private static ToolRegistryState FromSnapshot(RegistrySnapshot snapshot)
@@ -44,11 +44,11 @@ internal static class ToolsJournal
             .. snapshot.Tools.Select(t => new ToolAdded(FromEntry(t))),
             .. snapshot.Described.Select(d => new CapabilityDescribed(FromEntry(d))),
         ];
-        var state = events.Aggregate(ToolRegistryState.Empty, (state, happened) => state.Apply(happened));
+        var state = events.Aggregate(ToolRegistryState.Empty, (state, evt) => state.Apply(evt));
         return state with
         {
             Withdrawn = state.Withdrawn.AddRange(snapshot.Withdrawn.Select(FromEntry).Select(t => KeyValuePair.Create(t.Definition.Name, t))),
-            Unwanted = state.Unwanted.AddRange(snapshot.Unwanted),
+            Excluded = state.Excluded.AddRange(snapshot.Unwanted),
         };
     }
 
@@ -102,7 +102,7 @@ internal static class ToolsJournal
             Env = { server.Spec.Env.ToDictionary() },
             Prefix = server.Prefix,
             Headers = { server.Spec.Headers.ToDictionary() },
-            All = server.All is not { } all
+            All = server.AllToolsOffer is not { } all
                 ? null
                 : new McpOfferEntry
                 {
@@ -116,7 +116,7 @@ internal static class ToolsJournal
     private static McpServerAdded FromEntry(McpServerEntry entry) =>
         new(new McpServerSpec(entry.Url, [.. entry.Args], entry.Env.ToImmutableDictionary()) { Headers = entry.Headers.ToImmutableDictionary() }, entry.Prefix)
         {
-            All = entry.All is not { } all
+            AllToolsOffer = entry.All is not { } all
                 ? null
                 : new McpOffer(new Amount(all.PriceMicro, Currency.Parse(all.Currency)), [.. all.Capabilities]) { IsStateless = all.IsStateless },
         };

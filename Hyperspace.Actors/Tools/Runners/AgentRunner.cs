@@ -20,43 +20,43 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
     public const string TypeName = "agent";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions RelaxedJsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public string Type => TypeName;
 
-    public TimeSpan LongestRun => ToolLimits.WorkTime;
+    public TimeSpan MaxRunDuration => ToolLimits.MaxAgentRunDuration;
 
-    public Refusal? Accept(string configuration)
+    public Refusal? Validate(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
-        return TaskTypes.IsTaskType(document.RootElement.TextOf("taskType")) ? null : TaskTypes.CreateRefusal();
+        return TaskTypes.IsTaskType(document.RootElement.GetStringOrNull("taskType")) ? null : TaskTypes.CreateRefusal();
     }
 
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
-        await registry.Get<ActorKeys.Workers>().Ask<object>(new WorkerCommands.CheckAvailability(TaskTypeOf(configuration)), Timeout, cancellationToken).ConfigureAwait(false)
+        await registry.Get<ActorKeys.Workers>().Ask<object>(new WorkerCommands.CheckAvailability(GetTaskType(configuration)), Timeout, cancellationToken).ConfigureAwait(false)
         as Refusal;
 
     public string WithCaller(string parameters, PeerId? caller)
     {
-        var asked = StrictJson.ParseNode(parameters)!.AsObject();
-        var task = asked["task"] as JsonObject ?? [];
+        var arguments = StrictJson.ParseNode(parameters)!.AsObject();
+        var task = arguments["task"] as JsonObject ?? [];
         task["peer"] = caller?.ToString() ?? "";
-        asked["task"] = task.Parent is null ? task : task.DeepClone();
-        return asked.ToJsonString(Readable);
+        arguments["task"] = task.Parent is null ? task : task.DeepClone();
+        return arguments.ToJsonString(RelaxedJsonOptions);
     }
 
-    public async Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
     {
         using var document = StrictJson.Parse(parameters);
-        var (asked, task) = (document.RootElement, document.RootElement.GetProperty("task"));
-        var data = asked.TryGetProperty("data", out var given) ? UntrustedJson.Sanitize(given.GetRawText()) : null;
-        if (data is null && given.ValueKind != JsonValueKind.Undefined)
+        var (arguments, task) = (document.RootElement, document.RootElement.GetProperty("task"));
+        var data = arguments.TryGetProperty("data", out var dataElement) ? UntrustedJson.Sanitize(dataElement.GetRawText()) : null;
+        if (data is null && dataElement.ValueKind != JsonValueKind.Undefined)
         {
-            return ToolRun.Failure(ErrorCodes.InvalidParams, $"The task's data is nested more than {UntrustedJson.MaxDepth} levels deep or has a duplicate property name.");
+            return ToolRunResult.Failure(ErrorCodes.InvalidParams, $"The task's data is nested more than {UntrustedJson.MaxDepth} levels deep or has a duplicate property name.");
         }
 
-        var (peer, workId) = (task.TextOf("peer") ?? "", task.TextOf("id") is { Length: > 0 } id ? id : Guid.CreateVersion7().ToString("N"));
-        var assign = new WorkerCommands.Assign(peer, workId, TaskTypeOf(configuration), asked.TextOf("message") ?? "", data, task.GetRawText())
+        var (peer, workId) = (task.GetStringOrNull("peer") ?? "", task.GetStringOrNull("id") is { Length: > 0 } id ? id : Guid.CreateVersion7().ToString("N"));
+        var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), arguments.GetStringOrNull("message") ?? "", data, task.GetRawText())
         {
             Traceparent = TraceContext.Current,
         };
@@ -64,7 +64,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         try
         {
             var done = await workers.Ask<TaskDone>(assign, System.Threading.Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
-            return RunOf(done);
+            return ToResult(done);
         }
         catch (OperationCanceledException)
         {
@@ -73,22 +73,22 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         }
     }
 
-    private static ToolRun RunOf(TaskDone done)
+    private static ToolRunResult ToResult(TaskDone done)
     {
         if (done.Error is { } error)
         {
-            return ToolRun.Failure(ErrorCodes.ToolFailed, error);
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, error);
         }
 
         using var output = StrictJson.Parse(done.Output ?? "null");
         return output.RootElement.ValueKind == JsonValueKind.String
-            ? ToolRun.Success(output.RootElement.GetString()!)
-            : ToolRun.Success(output.RootElement.GetRawText(), output.RootElement.GetRawText());
+            ? ToolRunResult.Success(output.RootElement.GetString()!)
+            : ToolRunResult.Success(output.RootElement.GetRawText(), output.RootElement.GetRawText());
     }
 
-    private static string TaskTypeOf(string configuration)
+    private static string GetTaskType(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
-        return document.RootElement.TextOf("taskType")!;
+        return document.RootElement.GetStringOrNull("taskType")!;
     }
 }

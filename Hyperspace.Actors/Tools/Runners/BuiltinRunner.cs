@@ -24,16 +24,16 @@ internal interface IBuiltinTool
     LocalTool? Local => null;
 
     /// <summary>Validates a configuration. Returns a refusal, or null if the configuration is valid.</summary>
-    Refusal? Accept(JsonElement configuration);
+    Refusal? Validate(JsonElement configuration);
 
-    /// <inheritdoc cref="IToolRunner.Offered"/>
-    void Offered(JsonElement configuration) { }
+    /// <inheritdoc cref="IToolRunner.OnOffered"/>
+    void OnOffered(JsonElement configuration) { }
 
     /// <summary>
     /// Runs the tool. The parameters match the registered schema, which may differ from <see cref="InputSchema"/>, so implementations must read them
     /// defensively.
     /// </summary>
-    Task<ToolRun> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken);
+    Task<ToolRunResult> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken);
 }
 
 /// <summary>The definition of a built-in tool as this peer's agents discover it.</summary>
@@ -52,31 +52,31 @@ internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunn
 
     public string Type => TypeName;
 
-    public string? SchemaOf(string configuration)
+    public string? GetDefaultSchema(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
-        return _tools[document.RootElement.TextOf("tool")!].InputSchema.Trim();
+        return _tools[document.RootElement.GetStringOrNull("tool")!].InputSchema.Trim();
     }
 
-    public Refusal? Accept(string configuration)
+    public Refusal? Validate(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
-        return document.RootElement.TextOf("tool") is { } name && _tools.TryGetValue(name, out var tool)
-            ? document.RootElement.RefuseOthers(["type", "tool", .. tool.Settings]) ?? tool.Accept(document.RootElement)
+        return document.RootElement.GetStringOrNull("tool") is { } name && _tools.TryGetValue(name, out var tool)
+            ? document.RootElement.ValidatePropertyNames(["type", "tool", .. tool.Settings]) ?? tool.Validate(document.RootElement)
             : new Refusal(
                 ErrorCodes.InvalidParams,
                 $"A builtin provider requires a \"tool\" property with one of these values: {string.Join(", ", _tools.Keys.Order(StringComparer.Ordinal))}."
             );
     }
 
-    public void Offered(string configuration)
+    public void OnOffered(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
-        _tools[document.RootElement.TextOf("tool")!].Offered(document.RootElement);
+        _tools[document.RootElement.GetStringOrNull("tool")!].OnOffered(document.RootElement);
     }
 
     /// <summary>Returns the free tools that this peer's agents can call without registration, as defined by <see cref="IBuiltinTool.Local"/>.</summary>
-    public IReadOnlyList<RegisteredTool> Local() =>
+    public IReadOnlyList<RegisteredTool> GetLocalTools() =>
         [
             .. from tool in _tools.Values
             where tool.Local is not null
@@ -85,8 +85,8 @@ internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunn
             {
                 ["type"] = Type,
                 ["tool"] = tool.Name,
-                [ToolFolders.IsLocal] = true,
-                [ToolFolders.IsPrivate] = local.ReadsFiles,
+                [ToolFolders.LocalSetting] = true,
+                [ToolFolders.PrivateSetting] = local.ReadsFiles,
             }
             select new RegisteredTool(
                 new ToolDefinition(local.Name, local.Description, local.Capabilities, tool.InputSchema.Trim(), Amount.Zero(Currency.Usdc)),
@@ -96,10 +96,10 @@ internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunn
 
     public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) => new((Refusal?)null);
 
-    public async Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
     {
         using var config = StrictJson.Parse(configuration);
-        using var given = StrictJson.Parse(parameters);
-        return await _tools[config.RootElement.TextOf("tool")!].RunAsync(config.RootElement, given.RootElement, cancellationToken).ConfigureAwait(false);
+        using var arguments = StrictJson.Parse(parameters);
+        return await _tools[config.RootElement.GetStringOrNull("tool")!].RunAsync(config.RootElement, arguments.RootElement, cancellationToken).ConfigureAwait(false);
     }
 }

@@ -22,7 +22,7 @@ internal sealed class DocumentIndex : IDisposable
     private const long MaxTotalBytes = 64 * 1024 * 1024;
 
     private static readonly HashSet<string> Extensions = new(StringComparer.OrdinalIgnoreCase) { ".md", ".markdown", ".txt", ".text", ".rst", ".adoc", ".org" };
-    private static readonly EnumerationOptions Walk = new()
+    private static readonly EnumerationOptions WalkOptions = new()
     {
         RecurseSubdirectories = true,
         MaxRecursionDepth = 16,
@@ -31,7 +31,7 @@ internal sealed class DocumentIndex : IDisposable
     };
 
     private readonly string _folder;
-    private readonly BeginWork? _begin;
+    private readonly BeginWork? _beginWork;
     private readonly SemaphoreSlim _gate = new(1, 1);
     private readonly CancellationTokenSource _closing = new();
     private readonly SqliteConnection _database;
@@ -40,22 +40,22 @@ internal sealed class DocumentIndex : IDisposable
 
     /// <summary>Creates an empty index, which is built on first use.</summary>
     /// <param name="folder">The folder to index.</param>
-    /// <param name="begin">Reports indexing progress.</param>
-    public DocumentIndex(string folder, BeginWork? begin = null)
+    /// <param name="beginWork">Reports indexing progress.</param>
+    public DocumentIndex(string folder, BeginWork? beginWork = null)
     {
-        (_folder, _begin) = (Path.GetFullPath(folder), begin);
+        (_folder, _beginWork) = (Path.GetFullPath(folder), beginWork);
         _database = new SqliteConnection("Data Source=:memory:;Pooling=False");
         _database.Open();
         Execute("CREATE VIRTUAL TABLE passages USING fts5(title, heading, body, file UNINDEXED, line UNINDEXED, tokenize='porter unicode61')");
     }
 
-    private sealed record Entry(DateTime Written, long Length, long FirstRow, long Rows);
+    private sealed record Entry(DateTime LastWriteTime, long Length, long FirstRow, long Rows);
 
     /// <summary>Starts indexing in the background. If the folder cannot be read, the next query reports the error.</summary>
-    public void Fill() => _ = Task.Run(() => FilesAsync(_closing.Token));
+    public void StartIndexing() => _ = Task.Run(() => GetFilesAsync(_closing.Token));
 
     /// <summary>Returns the best passages that contain all, or optionally any, of <paramref name="words"/>.</summary>
-    public async Task<IReadOnlyList<FoundPassage>> SearchAsync(IReadOnlyList<string> words, bool all, int limit, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<FoundPassage>> SearchAsync(IReadOnlyList<string> words, bool requireAll, int limit, CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
@@ -66,7 +66,7 @@ internal sealed class DocumentIndex : IDisposable
                 SELECT title, heading, body, file, line, -bm25(passages, 4.0, 3.0, 1.0) AS score FROM passages WHERE passages MATCH $query
                 ORDER BY score DESC, file, rowid LIMIT $limit
                 """;
-            command.Parameters.AddWithValue("$query", string.Join(all ? " AND " : " OR ", words.Select(w => $"\"{w}\"")));
+            command.Parameters.AddWithValue("$query", string.Join(requireAll ? " AND " : " OR ", words.Select(w => $"\"{w}\"")));
             command.Parameters.AddWithValue("$limit", limit);
             using var rows = command.ExecuteReader();
             var found = new List<FoundPassage>();
@@ -98,7 +98,7 @@ internal sealed class DocumentIndex : IDisposable
         try
         {
             Refresh(cancellationToken);
-            return _files.ContainsKey(file) ? Decode(Path.Combine(_folder, file)) : null;
+            return _files.ContainsKey(file) ? ReadText(Path.Combine(_folder, file)) : null;
         }
         finally
         {
@@ -107,7 +107,7 @@ internal sealed class DocumentIndex : IDisposable
     }
 
     /// <summary>Returns the relative paths of the indexed files.</summary>
-    public async Task<IReadOnlyList<string>> FilesAsync(CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<string>> GetFilesAsync(CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
@@ -134,7 +134,7 @@ internal sealed class DocumentIndex : IDisposable
     {
         var seen = new Dictionary<string, FileInfo>(StringComparer.Ordinal);
         long total = 0;
-        foreach (var file in new DirectoryInfo(_folder).EnumerateFiles("*", Walk).Where(f => Extensions.Contains(f.Extension) && f.Length <= MaxFileBytes))
+        foreach (var file in new DirectoryInfo(_folder).EnumerateFiles("*", WalkOptions).Where(f => Extensions.Contains(f.Extension) && f.Length <= MaxFileBytes))
         {
             total += file.Length;
             if (seen.Count >= MaxFiles || total > MaxTotalBytes)
@@ -145,19 +145,19 @@ internal sealed class DocumentIndex : IDisposable
             seen[Path.GetRelativePath(_folder, file.FullName).Replace('\\', '/')] = file;
         }
 
-        var changed = seen.Where(f => !_files.TryGetValue(f.Key, out var entry) || entry.Written != f.Value.LastWriteTimeUtc || entry.Length != f.Value.Length)
+        var changed = seen.Where(f => !_files.TryGetValue(f.Key, out var entry) || entry.LastWriteTime != f.Value.LastWriteTimeUtc || entry.Length != f.Value.Length)
             .ToList();
-        var gone = _files.Keys.Where(f => !seen.ContainsKey(f)).ToList();
-        if (changed.Count == 0 && gone.Count == 0)
+        var deleted = _files.Keys.Where(f => !seen.ContainsKey(f)).ToList();
+        if (changed.Count == 0 && deleted.Count == 0)
         {
             return;
         }
 
-        using var work = _begin?.Invoke($"Indexing documents in {_folder}");
+        using var work = _beginWork?.Invoke($"Indexing documents in {_folder}");
         using var transaction = _database.BeginTransaction();
         try
         {
-            foreach (var file in gone)
+            foreach (var file in deleted)
             {
                 Remove(file);
             }
@@ -190,7 +190,7 @@ internal sealed class DocumentIndex : IDisposable
         var first = _nextRow;
         using var command = _database.CreateCommand();
         command.CommandText = "INSERT INTO passages(rowid, title, heading, body, file, line) VALUES ($row, $title, $heading, $body, $file, $line)";
-        foreach (var passage in DocumentText.Split(Path.GetFileName(name), Decode(file.FullName)))
+        foreach (var passage in DocumentText.Split(Path.GetFileName(name), ReadText(file.FullName)))
         {
             command.Parameters.Clear();
             command.Parameters.AddWithValue("$row", _nextRow++);
@@ -223,7 +223,7 @@ internal sealed class DocumentIndex : IDisposable
     }
 
     // Limit the read as well, because a file can grow after it was enumerated.
-    private static string Decode(string path)
+    private static string ReadText(string path)
     {
         using var reader = new StreamReader(path, Encoding.UTF8);
         var buffer = new char[Math.Min(MaxFileBytes, reader.BaseStream.Length)];

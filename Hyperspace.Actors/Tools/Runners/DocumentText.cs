@@ -13,7 +13,7 @@ internal sealed record Passage(string Title, string Heading, int Line, string Te
 internal static class DocumentText
 {
     /// <summary>The maximum length of a passage, in characters. Longer paragraphs are split, and longer lines are truncated.</summary>
-    public const int MaxPassage = 1500;
+    public const int MaxPassageLength = 1500;
 
     /// <summary>Splits a document into passages, in document order.</summary>
     public static IReadOnlyList<Passage> Split(string fileName, string text)
@@ -40,9 +40,9 @@ internal static class DocumentText
         foreach (var raw in text.AsSpan().EnumerateLines())
         {
             number++;
-            var line = raw.Length > MaxPassage ? raw[..MaxPassage] : raw;
+            var line = raw.Length > MaxPassageLength ? raw[..MaxPassageLength] : raw;
             fenced ^= line.TrimStart().StartsWith("```", StringComparison.Ordinal);
-            if (!fenced && HeadingOf(line) is { } found)
+            if (!fenced && ParseHeading(line) is { } found)
             {
                 Flush();
                 heading = found;
@@ -52,8 +52,8 @@ internal static class DocumentText
             }
 
             // End a passage at a blank line once it is long enough, or at any line when it is full.
-            var full = current.Length + line.Length + 1 > MaxPassage;
-            if (full || (line.IsWhiteSpace() && !fenced && current.Length > MaxPassage / 2))
+            var full = current.Length + line.Length + 1 > MaxPassageLength;
+            if (full || (line.IsWhiteSpace() && !fenced && current.Length > MaxPassageLength / 2))
             {
                 Flush();
             }
@@ -72,7 +72,7 @@ internal static class DocumentText
     }
 
     /// <summary>Splits a user's query into distinct words. Keeps only letters and digits, so that the query cannot inject search operators.</summary>
-    public static IReadOnlyList<string> Words(string query, int most = 32)
+    public static IReadOnlyList<string> Tokenize(string query, int maxCount = 32)
     {
         var words = new List<string>();
         var word = new StringBuilder();
@@ -94,10 +94,10 @@ internal static class DocumentText
             words.Add(word.ToString());
         }
 
-        return words.Distinct(StringComparer.OrdinalIgnoreCase).Take(most).ToList();
+        return words.Distinct(StringComparer.OrdinalIgnoreCase).Take(maxCount).ToList();
     }
 
-    private static string? HeadingOf(ReadOnlySpan<char> line)
+    private static string? ParseHeading(ReadOnlySpan<char> line)
     {
         var level = line.IndexOfAnyExcept('#');
         return level is >= 1 and <= 6 && line[level] == ' ' && line[level..].Trim() is { Length: > 0 } text ? text.TrimEnd('#').TrimEnd().ToString() : null;

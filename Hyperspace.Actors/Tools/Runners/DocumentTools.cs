@@ -9,9 +9,9 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Runners;
 
 /// <summary>Caches one document index for each folder that the document tools serve.</summary>
-/// <param name="open">The folders that this peer's agents may read, or null if they may read none.</param>
-/// <param name="begin">Reports indexing progress.</param>
-internal sealed class DocumentFolders(ToolFolders? open = null, BeginWork? begin = null) : IDisposable
+/// <param name="allowedFolders">The folders that this peer's agents may read, or null if they may read none.</param>
+/// <param name="beginWork">Reports indexing progress.</param>
+internal sealed class DocumentIndexCache(ToolFolders? allowedFolders = null, BeginWork? beginWork = null) : IDisposable
 {
     private readonly ConcurrentDictionary<string, Lazy<DocumentIndex>> _indexes = new(StringComparer.Ordinal);
 
@@ -19,29 +19,29 @@ internal sealed class DocumentFolders(ToolFolders? open = null, BeginWork? begin
     /// Returns the index for a configuration's "folder". If the configuration has no folder, uses the first folder that this peer's agents may read.
     /// </summary>
     /// <exception cref="IOException">No folder is allowed, or the folder does not exist.</exception>
-    public DocumentIndex Of(JsonElement configuration)
+    public DocumentIndex GetIndex(JsonElement configuration)
     {
-        var folder = configuration.TextOf("folder") is { } named ? Path.GetFullPath(named) : open?.First ?? throw new IOException(ToolFolders.Closed);
+        var folder = configuration.GetStringOrNull("folder") is { } named ? Path.GetFullPath(named) : allowedFolders?.First ?? throw new IOException(ToolFolders.NoAccessMessage);
         if (!Directory.Exists(folder))
         {
             throw new IOException($"The folder '{folder}' does not exist on this peer.");
         }
 
-        return _indexes.GetOrAdd(folder, f => new Lazy<DocumentIndex>(() => new DocumentIndex(f, begin))).Value;
+        return _indexes.GetOrAdd(folder, f => new Lazy<DocumentIndex>(() => new DocumentIndex(f, beginWork))).Value;
     }
 
     /// <summary>Starts indexing a configuration's folder in the background, so that the first caller does not have to wait.</summary>
-    public void Fill(JsonElement configuration)
+    public void StartIndexing(JsonElement configuration)
     {
-        if (configuration.TextOf("folder") is { } folder && Directory.Exists(folder))
+        if (configuration.GetStringOrNull("folder") is { } folder && Directory.Exists(folder))
         {
-            Of(configuration).Fill();
+            GetIndex(configuration).StartIndexing();
         }
     }
 
     /// <summary>Validates that the configuration specifies an existing folder. Returns a refusal, or null if it does.</summary>
-    public static Refusal? Accept(JsonElement configuration) =>
-        configuration.TextOf("folder") is not { Length: > 0 } folder
+    public static Refusal? Validate(JsonElement configuration) =>
+        configuration.GetStringOrNull("folder") is not { Length: > 0 } folder
             ? new Refusal(ErrorCodes.InvalidParams, "The configuration requires a \"folder\" that contains the documents.")
         : Directory.Exists(folder) ? null
         : new Refusal(ErrorCodes.InvalidParams, $"The folder '{folder}' does not exist. Create it or specify another folder.");
@@ -56,7 +56,7 @@ internal sealed class DocumentFolders(ToolFolders? open = null, BeginWork? begin
 }
 
 /// <summary>The built-in <c>docs-search</c> tool. Runs a full-text search over a folder of documents and ranks the results by bm25.</summary>
-internal sealed class DocsSearch(DocumentFolders folders) : IBuiltinTool
+internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
 {
     public string Name => "docs-search";
 
@@ -83,30 +83,30 @@ internal sealed class DocsSearch(DocumentFolders folders) : IBuiltinTool
             ReadsFiles: true
         );
 
-    public Refusal? Accept(JsonElement configuration) => DocumentFolders.Accept(configuration);
+    public Refusal? Validate(JsonElement configuration) => DocumentIndexCache.Validate(configuration);
 
-    public void Offered(JsonElement configuration) => folders.Fill(configuration);
+    public void OnOffered(JsonElement configuration) => folders.StartIndexing(configuration);
 
-    public async Task<ToolRun> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken)
     {
-        var query = parameters.TextOf("query") ?? "";
-        var words = DocumentText.Words(query);
+        var query = parameters.GetStringOrNull("query") ?? "";
+        var words = DocumentText.Tokenize(query);
         if (words.Count == 0)
         {
-            return ToolRun.Failure(ErrorCodes.InvalidParams, "The query contains no words. Include at least one letter or digit.");
+            return ToolRunResult.Failure(ErrorCodes.InvalidParams, "The query contains no words. Include at least one letter or digit.");
         }
 
         IReadOnlyList<FoundPassage> found;
         try
         {
             found = await folders
-                .Of(configuration)
-                .SearchAsync(words, parameters.TextOf("mode") != "any", parameters.NumberOf("limit", 5, 50), cancellationToken)
+                .GetIndex(configuration)
+                .SearchAsync(words, parameters.GetStringOrNull("mode") != "any", parameters.GetClampedInt32("limit", 5, 50), cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (IOException e)
         {
-            return ToolRun.Failure(ErrorCodes.ToolFailed, "Could not read the folder: " + e.Message);
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, "Could not read the folder: " + e.Message);
         }
 
         var text = new StringBuilder();
@@ -137,12 +137,12 @@ internal sealed class DocsSearch(DocumentFolders folders) : IBuiltinTool
                 }),
             }
         );
-        return ToolRun.Success(text.ToString(), structured);
+        return ToolRunResult.Success(text.ToString(), structured);
     }
 }
 
 /// <summary>The built-in <c>docs-read</c> tool. Returns a document or one of its sections, given a file name from a search result.</summary>
-internal sealed class DocsRead(DocumentFolders folders) : IBuiltinTool
+internal sealed class DocsReadTool(DocumentIndexCache folders) : IBuiltinTool
 {
     public string Name => "docs-read";
 
@@ -166,27 +166,27 @@ internal sealed class DocsRead(DocumentFolders folders) : IBuiltinTool
             ReadsFiles: true
         );
 
-    public Refusal? Accept(JsonElement configuration) => DocumentFolders.Accept(configuration);
+    public Refusal? Validate(JsonElement configuration) => DocumentIndexCache.Validate(configuration);
 
-    public async Task<ToolRun> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken)
     {
         try
         {
-            var index = folders.Of(configuration);
-            if (parameters.TextOf("file") is not { } file)
+            var index = folders.GetIndex(configuration);
+            if (parameters.GetStringOrNull("file") is not { } file)
             {
-                var files = await index.FilesAsync(cancellationToken).ConfigureAwait(false);
-                return ToolRun.Success(string.Join('\n', files), JsonSerializer.Serialize(new { files }));
+                var files = await index.GetFilesAsync(cancellationToken).ConfigureAwait(false);
+                return ToolRunResult.Success(string.Join('\n', files), JsonSerializer.Serialize(new { files }));
             }
 
             if (await index.ReadAsync(file, cancellationToken).ConfigureAwait(false) is not { } text)
             {
-                return ToolRun.Failure(ErrorCodes.InvalidParams, $"Document '{file}' was not found. Use a file name returned by docs-search.");
+                return ToolRunResult.Failure(ErrorCodes.InvalidParams, $"Document '{file}' was not found. Use a file name returned by docs-search.");
             }
 
-            if (parameters.TextOf("section") is not { } section)
+            if (parameters.GetStringOrNull("section") is not { } section)
             {
-                return ToolRun.Success(text);
+                return ToolRunResult.Success(text);
             }
 
             var passages = DocumentText
@@ -195,12 +195,12 @@ internal sealed class DocsRead(DocumentFolders folders) : IBuiltinTool
                 .Select(p => p.Text)
                 .ToList();
             return passages.Count > 0
-                ? ToolRun.Success(string.Join("\n\n", passages))
-                : ToolRun.Failure(ErrorCodes.InvalidParams, $"'{file}' has no text under the heading '{section}'.");
+                ? ToolRunResult.Success(string.Join("\n\n", passages))
+                : ToolRunResult.Failure(ErrorCodes.InvalidParams, $"'{file}' has no text under the heading '{section}'.");
         }
         catch (IOException e)
         {
-            return ToolRun.Failure(ErrorCodes.ToolFailed, "Could not read the document: " + e.Message);
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, "Could not read the document: " + e.Message);
         }
     }
 }

@@ -15,8 +15,8 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// The runner for provider type "http". The configuration is <c>{"url": …, "headers"?: {…}}</c>. Posts the parameters to the URL and returns the response body
 /// as text, or as a content block if the body is binary. Private addresses are allowed, because this peer's owner chose the URL. Redirects are not followed.
 /// </summary>
-/// <param name="signed">Adds signed call details to each request, or null to send unsigned requests.</param>
-internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, IDisposable
+/// <param name="signer">Adds signed call details to each request, or null to send unsigned requests.</param>
+internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner, IDisposable
 {
     private readonly HttpClient _client = new(
         new SocketsHttpHandler
@@ -35,27 +35,27 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
     public string Type => "http";
 
     /// <summary>Returns whether a tool's URL refers to the local machine and therefore resolves to a different server on each machine.</summary>
-    public static bool IsOnThisMachine(string configuration)
+    public static bool HasMachineLocalUrl(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
-        var url = UrlOf(document.RootElement)!;
+        var url = GetUrl(document.RootElement)!;
         return url.IsLoopback
             || url.Host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase)
             || url.Host.EndsWith(".internal", StringComparison.OrdinalIgnoreCase) && url.Host.StartsWith("host.", StringComparison.OrdinalIgnoreCase)
             || url.Host is "0.0.0.0" or "[::]";
     }
 
-    public Refusal? Accept(string configuration)
+    public Refusal? Validate(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
-        return document.RootElement.RefuseOthers(["type", "url", "headers"])
+        return document.RootElement.ValidatePropertyNames(["type", "url", "headers"])
             ?? (
-                UrlOf(document.RootElement) is null
+                GetUrl(document.RootElement) is null
                     ? new Refusal(ErrorCodes.InvalidParams, "An http provider requires a \"url\" that starts with http:// or https://.")
                     : null
             )
             ?? (
-                AreHeaders(document.RootElement)
+                HasValidHeaders(document.RootElement)
                     ? null
                     : new Refusal(
                         ErrorCodes.InvalidParams,
@@ -66,28 +66,28 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
 
     public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) => new((Refusal?)null);
 
-    public Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
-        SendAndReadAsync(RequestOf(configuration, parameters), cancellationToken);
+    public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
+        SendAndReadAsync(CreateRequest(configuration, parameters), cancellationToken);
 
-    public Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, PricedCall call, CancellationToken cancellationToken) =>
-        SendAndReadAsync(SignedRequestOf(definition, configuration, parameters, call), cancellationToken);
+    public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, PricedCall call, CancellationToken cancellationToken) =>
+        SendAndReadAsync(CreateSignedRequest(definition, configuration, parameters, call), cancellationToken);
 
-    private async Task<ToolRun> SendAndReadAsync(HttpRequestMessage prepared, CancellationToken cancellationToken)
+    private async Task<ToolRunResult> SendAndReadAsync(HttpRequestMessage prepared, CancellationToken cancellationToken)
     {
         using var request = prepared;
         try
         {
             using var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
             using var body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
-            if (await BoundedReader.ReadAsync(body, ToolLimits.ResultBytes, cancellationToken).ConfigureAwait(false) is not { } bytes)
+            if (await BoundedReader.ReadAsync(body, ToolLimits.MaxResultBytes, cancellationToken).ConfigureAwait(false) is not { } bytes)
             {
-                return ToolRun.Failure(ErrorCodes.TooLarge, $"The endpoint's response exceeds {ToolLimits.ResultBytes} bytes.");
+                return ToolRunResult.Failure(ErrorCodes.TooLarge, $"The endpoint's response exceeds {ToolLimits.MaxResultBytes} bytes.");
             }
 
-            var run = RunOf(bytes, response.Content.Headers.ContentType);
+            var run = ToResult(bytes, response.Content.Headers.ContentType);
             return response.IsSuccessStatusCode
                 ? run
-                : ToolRun.Failure(
+                : ToolRunResult.Failure(
                     ErrorCodes.ToolFailed,
                     $"The endpoint returned {(int)response.StatusCode} {response.ReasonPhrase}.",
                     run.Content,
@@ -97,7 +97,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            return ToolRun.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {e.Message}");
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {e.Message}");
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
     /// is a token. The stream ends with an error if a token or the body exceeds its size limit.
     /// </summary>
     public IAsyncEnumerable<ToolToken> StreamAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
-        StreamAsync(RequestOf(configuration, parameters), cancellationToken);
+        StreamAsync(CreateRequest(configuration, parameters), cancellationToken);
 
     public IAsyncEnumerable<ToolToken> StreamAsync(
         ToolDefinition definition,
@@ -114,7 +114,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
         string parameters,
         PricedCall call,
         CancellationToken cancellationToken
-    ) => StreamAsync(SignedRequestOf(definition, configuration, parameters, call), cancellationToken);
+    ) => StreamAsync(CreateSignedRequest(definition, configuration, parameters, call), cancellationToken);
 
     public void Dispose() => _client.Dispose();
 
@@ -144,8 +144,8 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
             yield break;
         }
 
-        var answer = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
-        var body = encoding is UTF8Encoding ? answer : Encoding.CreateTranscodingStream(answer, encoding, Encoding.UTF8);
+        var responseStream = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
+        var body = encoding is UTF8Encoding ? responseStream : Encoding.CreateTranscodingStream(responseStream, encoding, Encoding.UTF8);
         await using (body.ConfigureAwait(false))
         {
             var tokens = new TokenReader(body, type?.MediaType == "text/event-stream");
@@ -168,21 +168,21 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
         }
     }
 
-    private HttpRequestMessage SignedRequestOf(ToolDefinition definition, string configuration, string parameters, PricedCall call)
+    private HttpRequestMessage CreateSignedRequest(ToolDefinition definition, string configuration, string parameters, PricedCall call)
     {
-        var request = RequestOf(configuration, parameters);
-        signed?.Sign(request, Encoding.UTF8.GetBytes(parameters), definition.Name, call);
+        var request = CreateRequest(configuration, parameters);
+        signer?.Sign(request, Encoding.UTF8.GetBytes(parameters), definition.Name, call);
         return request;
     }
 
-    private static HttpRequestMessage RequestOf(string configuration, string parameters)
+    private static HttpRequestMessage CreateRequest(string configuration, string parameters)
     {
         using var document = StrictJson.Parse(configuration);
-        var request = new HttpRequestMessage(HttpMethod.Post, UrlOf(document.RootElement))
+        var request = new HttpRequestMessage(HttpMethod.Post, GetUrl(document.RootElement))
         {
             Content = new StringContent(parameters, Encoding.UTF8, "application/json"),
         };
-        if (HeadersOf(document.RootElement) is { } headers)
+        if (GetHeaders(document.RootElement) is { } headers)
         {
             foreach (var header in headers.EnumerateObject().Where(h => h.Value.ValueKind == JsonValueKind.String))
             {
@@ -193,13 +193,13 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
         return request;
     }
 
-    private static JsonElement? HeadersOf(JsonElement configuration) =>
+    private static JsonElement? GetHeaders(JsonElement configuration) =>
         configuration.TryGetProperty("headers", out var headers) && headers.ValueKind != JsonValueKind.Null ? headers : null;
 
-    private static bool AreHeaders(JsonElement configuration)
+    private static bool HasValidHeaders(JsonElement configuration)
     {
         using var request = new HttpRequestMessage { Content = new StringContent("") };
-        return HeadersOf(configuration) is not { } headers
+        return GetHeaders(configuration) is not { } headers
             || (
                 headers.ValueKind == JsonValueKind.Object && headers.EnumerateObject().All(h => h.Value.ValueKind == JsonValueKind.String && TryAdd(request, h))
             );
@@ -217,22 +217,22 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
             || request.Content!.Headers.TryAddWithoutValidation(header.Name, header.Value.GetString());
     }
 
-    private static Uri? UrlOf(JsonElement configuration) =>
-        Uri.TryCreate(configuration.TextOf("url"), UriKind.Absolute, out var url) && (url.Scheme == Uri.UriSchemeHttp || url.Scheme == Uri.UriSchemeHttps)
+    private static Uri? GetUrl(JsonElement configuration) =>
+        Uri.TryCreate(configuration.GetStringOrNull("url"), UriKind.Absolute, out var url) && (url.Scheme == Uri.UriSchemeHttp || url.Scheme == Uri.UriSchemeHttps)
             ? url
             : null;
 
-    private static ToolRun RunOf(byte[] body, MediaTypeHeaderValue? type)
+    private static ToolRunResult ToResult(byte[] body, MediaTypeHeaderValue? type)
     {
         if (IsBinary(type, body))
         {
-            var block = ContentBlocks.Of(body, type?.MediaType?.ToLowerInvariant() ?? "application/octet-stream");
-            return ToolRun.Success($"[{ContentBlocks.Name(block)}]", blocks: [block]);
+            var block = ContentBlocks.FromBytes(body, type?.MediaType?.ToLowerInvariant() ?? "application/octet-stream");
+            return ToolRunResult.Success($"[{ContentBlocks.Describe(block)}]", blocks: [block]);
         }
 
         return BoundedReader.Decode(body, type?.CharSet) is { } text
-            ? ToolRun.Success(text, UntrustedJson.Sanitize(text))
-            : ToolRun.Failure(ErrorCodes.ToolFailed, UnknownCharset(type!));
+            ? ToolRunResult.Success(text, UntrustedJson.Sanitize(text))
+            : ToolRunResult.Failure(ErrorCodes.ToolFailed, UnknownCharset(type!));
     }
 
     /// <summary>

@@ -14,16 +14,16 @@ internal interface IToolRunner
     string Type { get; }
 
     /// <summary>The maximum run duration of this runner's tools, regardless of the caller's deadline.</summary>
-    TimeSpan LongestRun => ToolLimits.RunTime;
+    TimeSpan MaxRunDuration => ToolLimits.MaxRunDuration;
 
     /// <summary>Validates a provider configuration at registration. Returns a refusal, or null if the configuration is valid.</summary>
-    Refusal? Accept(string configuration);
+    Refusal? Validate(string configuration);
 
     /// <summary>Called when a tool with this configuration is offered, so that the runner can warm up before the first call.</summary>
-    void Offered(string configuration) { }
+    void OnOffered(string configuration) { }
 
     /// <summary>Returns the input schema for a tool that is registered without one, or null if the runner has no default.</summary>
-    string? SchemaOf(string configuration) => null;
+    string? GetDefaultSchema(string configuration) => null;
 
     /// <summary>Checks that a tool can run now, before any payment is accepted. Returns a refusal, or null if the tool is ready.</summary>
     ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken);
@@ -35,11 +35,11 @@ internal interface IToolRunner
 
     /// <summary>Runs a tool with parameters that match its schema. Failures are returned, not thrown.</summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
-    Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken);
+    Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken);
 
     /// <summary>Runs a tool and passes it the caller and price, if the runner supports that. Failures are returned, not thrown.</summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
-    Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, PricedCall call, CancellationToken cancellationToken) =>
+    Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, PricedCall call, CancellationToken cancellationToken) =>
         RunAsync(definition, configuration, parameters, cancellationToken);
 
     /// <summary>
@@ -80,7 +80,7 @@ internal sealed class ToolRunners(IEnumerable<IToolRunner> runners)
     private readonly Dictionary<string, IToolRunner> _runners = runners.ToDictionary(r => r.Type, StringComparer.Ordinal);
 
     /// <summary>Validates a provider's type and configuration. Returns a refusal, or null if a tool can be registered with the provider.</summary>
-    public Refusal? Accept(ToolProvider provider)
+    public Refusal? Validate(ToolProvider provider)
     {
         if (!_runners.TryGetValue(provider.Type, out var runner))
         {
@@ -92,7 +92,7 @@ internal sealed class ToolRunners(IEnumerable<IToolRunner> runners)
 
         try
         {
-            return runner.Accept(provider.Configuration);
+            return runner.Validate(provider.Configuration);
         }
         catch (JsonException e)
         {
@@ -103,8 +103,8 @@ internal sealed class ToolRunners(IEnumerable<IToolRunner> runners)
     /// <summary>
     /// Returns the input schema for a tool that is registered without one, or null if its runner has no default. The provider must already be validated.
     /// </summary>
-    public string? SchemaOf(ToolProvider provider) => For(provider).SchemaOf(provider.Configuration);
+    public string? GetDefaultSchema(ToolProvider provider) => GetRunner(provider).GetDefaultSchema(provider.Configuration);
 
     /// <summary>Returns the runner for a registered tool's provider.</summary>
-    public IToolRunner For(ToolProvider provider) => _runners[provider.Type];
+    public IToolRunner GetRunner(ToolProvider provider) => _runners[provider.Type];
 }

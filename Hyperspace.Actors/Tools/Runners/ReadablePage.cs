@@ -14,8 +14,8 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
     private const int MaxDepth = 256;
 
     // SmartReader visits each element several times and cannot be canceled. The worst case at this size takes three seconds.
-    private const int MaxElementsToWeigh = 3000;
-    private static readonly HashSet<string> Skipped = new(StringComparer.OrdinalIgnoreCase)
+    private const int MaxElementsForExtraction = 3000;
+    private static readonly HashSet<string> SkippedElements = new(StringComparer.OrdinalIgnoreCase)
     {
         "script",
         "style",
@@ -30,7 +30,7 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
         "button",
         "head",
     };
-    private static readonly HashSet<string> Blocks = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly HashSet<string> BlockElements = new(StringComparer.OrdinalIgnoreCase)
     {
         "address",
         "article",
@@ -67,7 +67,7 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
         using var document = new HtmlParser().ParseDocument(html);
         IElement? root = document.QuerySelector("main, [role=main]")
             ?? document.QuerySelector("article")
-            ?? ArticleIn(document, html, address)
+            ?? ExtractArticle(document, html, address)
             ?? document.Body;
         if (root is null)
         {
@@ -77,18 +77,18 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
         var text = new StringBuilder();
         Append(root, text, 0);
         var links = root.QuerySelectorAll("a[href]")
-            .Select(a => (Text: Squeeze(a.TextContent), Href: a.GetAttribute("href")!))
+            .Select(a => (Text: CollapseWhitespace(a.TextContent), Href: a.GetAttribute("href")!))
             .Where(a => a.Text.Length > 0 && Uri.TryCreate(address, a.Href, out var target) && target.Scheme is "http" or "https")
             .Select(a => new PageLink(a.Text.Length > 200 ? a.Text[..200] : a.Text, new Uri(address, a.Href).ToString()))
             .DistinctBy(l => l.Url)
             .Take(MaxLinks)
             .ToList();
-        return new ReadablePage(Squeeze(document.Title ?? ""), Lines(text.ToString()), links);
+        return new ReadablePage(CollapseWhitespace(document.Title ?? ""), NormalizeLines(text.ToString()), links);
     }
 
     /// <summary>Detects the main article of a page that does not mark one. Returns null if no article is found.</summary>
-    private static IElement? ArticleIn(IDocument document, string html, Uri address) =>
-        document.All.Length <= MaxElementsToWeigh && new SmartReader.Reader(address.ToString(), html).GetArticle() is { IsReadable: true } article
+    private static IElement? ExtractArticle(IDocument document, string html, Uri address) =>
+        document.All.Length <= MaxElementsForExtraction && new SmartReader.Reader(address.ToString(), html).GetArticle() is { IsReadable: true } article
             ? new HtmlParser().ParseDocument(article.Content).Body
             : null;
 
@@ -104,7 +104,7 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
             }
             else if (child is IElement element && !IsSkipped(element) && depth < MaxDepth)
             {
-                var block = Blocks.Contains(element.LocalName);
+                var block = BlockElements.Contains(element.LocalName);
                 text.Append(
                     block ? "\n"
                     : element.LocalName is "td" or "th" ? " | "
@@ -125,7 +125,7 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
     }
 
     private static bool IsSkipped(IElement element) =>
-        Skipped.Contains(element.LocalName)
+        SkippedElements.Contains(element.LocalName)
         || element.HasAttribute("hidden")
         || element.GetAttribute("aria-hidden") == "true"
         || element.GetAttribute("role") == "navigation"
@@ -133,15 +133,15 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
         || (element.LocalName == "sup" && element.QuerySelector("a[href^='#']") is not null)
         || element.ClassList.Contains("mw-editsection");
 
-    private static string Squeeze(string text) => string.Join(' ', text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+    private static string CollapseWhitespace(string text) => string.Join(' ', text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
 
-    private static string Lines(string text)
+    private static string NormalizeLines(string text)
     {
         var result = new StringBuilder();
         var blank = true;
         foreach (var line in text.AsSpan().EnumerateLines())
         {
-            var clean = Squeeze(line.ToString());
+            var clean = CollapseWhitespace(line.ToString());
             if (clean.Length == 0)
             {
                 if (!blank)

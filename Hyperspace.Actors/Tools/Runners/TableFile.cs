@@ -14,9 +14,9 @@ internal sealed class TableFile : IDisposable
     private const long MaxCsvBytes = 64 * 1024 * 1024;
     private const int MaxColumns = 500;
     private const int MaxTables = 100;
-    private const int MaxValue = 16 * 1024 * 1024;
-    private const int SecondsForLock = 5;
-    private const int InstructionsBetweenLooks = 10_000;
+    private const int MaxValueLength = 16 * 1024 * 1024;
+    private const int LockTimeoutSeconds = 5;
+    private const int InstructionsPerCancellationCheck = 10_000;
     private readonly SqliteConnection _database;
     private readonly SqliteCommand _query;
 
@@ -37,7 +37,7 @@ internal sealed class TableFile : IDisposable
             DataSource = isDatabase ? path : ":memory:",
             Mode = isDatabase ? SqliteOpenMode.ReadOnly : SqliteOpenMode.Memory,
             Pooling = false,
-            DefaultTimeout = SecondsForLock,
+            DefaultTimeout = LockTimeoutSeconds,
         };
         var table = new TableFile(new SqliteConnection(source.ToString()));
         try
@@ -49,7 +49,7 @@ internal sealed class TableFile : IDisposable
             }
 
             table.Tables = table.ReadTables();
-            table.Guard(cancellationToken);
+            table.RestrictToReads(cancellationToken);
             return table;
         }
         catch
@@ -81,13 +81,13 @@ internal sealed class TableFile : IDisposable
         return file.ReadAtLeast(start, start.Length, throwOnEndOfStream: false) == start.Length && start.SequenceEqual(magic);
     }
 
-    private void Guard(CancellationToken cancellationToken)
+    private void RestrictToReads(CancellationToken cancellationToken)
     {
         Execute("PRAGMA trusted_schema=OFF");
         var database = _database.Handle!;
-        raw.sqlite3_limit(database, raw.SQLITE_LIMIT_LENGTH, MaxValue);
+        raw.sqlite3_limit(database, raw.SQLITE_LIMIT_LENGTH, MaxValueLength);
         raw.sqlite3_limit(database, raw.SQLITE_LIMIT_ATTACHED, 0);
-        raw.sqlite3_progress_handler(database, InstructionsBetweenLooks, _ => cancellationToken.IsCancellationRequested ? 1 : 0, null);
+        raw.sqlite3_progress_handler(database, InstructionsPerCancellationCheck, _ => cancellationToken.IsCancellationRequested ? 1 : 0, null);
         raw.sqlite3_set_authorizer(
             database,
             (object _, int action, string _, string _, string _, string _) =>
@@ -123,11 +123,11 @@ internal sealed class TableFile : IDisposable
 
         var names = new List<string>();
         var isNumeric = Array.Empty<bool>();
-        foreach (var row in Rows(path, cancellationToken))
+        foreach (var row in ReadRows(path, cancellationToken))
         {
             if (names.Count == 0)
             {
-                names = NamesOf(row);
+                names = GetColumnNames(row);
                 isNumeric = [.. names.Select(_ => true)];
                 continue;
             }
@@ -149,7 +149,7 @@ internal sealed class TableFile : IDisposable
         using var insert = _database.CreateCommand();
         insert.CommandText = $"INSERT INTO data VALUES ({string.Join(", ", names.Select((_, i) => $"$p{i}"))})";
         var values = names.Select((_, i) => insert.Parameters.Add($"$p{i}", SqliteType.Text)).ToList();
-        foreach (var row in Rows(path, cancellationToken).Skip(1))
+        foreach (var row in ReadRows(path, cancellationToken).Skip(1))
         {
             for (var i = 0; i < values.Count; i++)
             {
@@ -162,7 +162,7 @@ internal sealed class TableFile : IDisposable
         transaction.Commit();
     }
 
-    private static IEnumerable<string[]> Rows(string path, CancellationToken cancellationToken)
+    private static IEnumerable<string[]> ReadRows(string path, CancellationToken cancellationToken)
     {
         using var reader = CsvReader.FromFile(
             path,
@@ -170,7 +170,7 @@ internal sealed class TableFile : IDisposable
             {
                 HasHeader = false,
                 TrimWhitespace = true,
-                MaxRecordSize = MaxValue,
+                MaxRecordSize = MaxValueLength,
             }
         );
         while (reader.Read())
@@ -186,7 +186,7 @@ internal sealed class TableFile : IDisposable
         }
     }
 
-    private static List<string> NamesOf(string[] header)
+    private static List<string> GetColumnNames(string[] header)
     {
         var taken = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         return

@@ -10,21 +10,21 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// the next token, so a slow consumer applies backpressure to the endpoint.
 /// </summary>
 /// <param name="body">The response body. The caller retains ownership.</param>
-/// <param name="events">Whether the body is an event stream.</param>
-internal sealed class TokenReader(Stream body, bool events)
+/// <param name="isEventStream">Whether the body is an event stream.</param>
+internal sealed class TokenReader(Stream body, bool isEventStream)
 {
     /// <summary>The maximum size of a line or token, in bytes.</summary>
-    public const int MaxToken = 64 * 1024;
+    public const int MaxTokenBytes = 64 * 1024;
 
     /// <summary>The maximum size of a body, in bytes.</summary>
-    public const long MaxBody = 64L * 1024 * 1024;
+    public const long MaxBodyBytes = 64L * 1024 * 1024;
 
-    private const string Done = "[DONE]";
+    private const string DoneMarker = "[DONE]";
     private readonly PipeReader _pipe = PipeReader.Create(body, new StreamPipeReaderOptions(leaveOpen: true));
     private readonly StringBuilder _data = new();
     private bool _hasData;
     private bool _ended;
-    private long _read;
+    private long _bytesRead;
 
     /// <summary>Reads the next token, or returns null at the end of the stream. An error token is always the last token.</summary>
     public async ValueTask<ToolToken?> ReadAsync(CancellationToken cancellationToken)
@@ -34,7 +34,7 @@ internal sealed class TokenReader(Stream body, bool events)
             string? line;
             try
             {
-                line = await LineAsync(cancellationToken).ConfigureAwait(false);
+                line = await ReadLineAsync(cancellationToken).ConfigureAwait(false);
             }
             catch (Exception e) when (e is IOException or HttpRequestException or InvalidDataException)
             {
@@ -43,7 +43,7 @@ internal sealed class TokenReader(Stream body, bool events)
             }
 
             _ended = line is null;
-            if (!events)
+            if (!isEventStream)
             {
                 return line is null ? null : new ToolToken(line);
             }
@@ -54,14 +54,14 @@ internal sealed class TokenReader(Stream body, bool events)
                 var data = _data.ToString();
                 _data.Clear();
                 _hasData = false;
-                _ended = data == Done;
+                _ended = data == DoneMarker;
                 return _ended ? null : new ToolToken(data);
             }
 
             if (line is not null && !Append(line))
             {
                 _ended = true;
-                return new ToolToken("", $"{ErrorCodes.TooLarge}: The endpoint sent an event that exceeds {MaxToken} characters.");
+                return new ToolToken("", $"{ErrorCodes.TooLarge}: The endpoint sent an event that exceeds {MaxTokenBytes} characters.");
             }
         }
 
@@ -83,10 +83,10 @@ internal sealed class TokenReader(Stream body, bool events)
 
         _hasData = true;
         _data.Append(line.AsSpan(line.Length > 5 && line[5] == ' ' ? 6 : Math.Min(5, line.Length)));
-        return _data.Length <= MaxToken;
+        return _data.Length <= MaxTokenBytes;
     }
 
-    private async ValueTask<string?> LineAsync(CancellationToken cancellationToken)
+    private async ValueTask<string?> ReadLineAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -95,13 +95,13 @@ internal sealed class TokenReader(Stream body, bool events)
             if (buffer.PositionOf((byte)'\n') is { } end)
             {
                 var line = buffer.Slice(0, end);
-                _read += line.Length + 1;
-                var text = Encoding.UTF8.GetString(line.Length > MaxToken ? throw TooLong() : line).TrimEnd('\r');
+                _bytesRead += line.Length + 1;
+                var text = Encoding.UTF8.GetString(line.Length > MaxTokenBytes ? throw TooLong() : line).TrimEnd('\r');
                 _pipe.AdvanceTo(buffer.GetPosition(1, end));
-                return _read <= MaxBody ? text : throw new InvalidDataException($"the body exceeds {MaxBody} bytes.");
+                return _bytesRead <= MaxBodyBytes ? text : throw new InvalidDataException($"the body exceeds {MaxBodyBytes} bytes.");
             }
 
-            if (buffer.Length > MaxToken)
+            if (buffer.Length > MaxTokenBytes)
             {
                 throw TooLong();
             }
@@ -117,5 +117,5 @@ internal sealed class TokenReader(Stream body, bool events)
         }
     }
 
-    private static InvalidDataException TooLong() => new($"a line exceeds {MaxToken} bytes.");
+    private static InvalidDataException TooLong() => new($"a line exceeds {MaxTokenBytes} bytes.");
 }

@@ -16,9 +16,9 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     private const int MaxLinks = 40;
 
     // Skipped because it holds large amounts of third-party code.
-    private const string Packages = "node_modules";
+    private const string PackagesFolder = "node_modules";
 
-    private static readonly EnumerationOptions Walk = new()
+    private static readonly EnumerationOptions WalkOptions = new()
     {
         RecurseSubdirectories = true,
         MaxRecursionDepth = 16,
@@ -30,33 +30,33 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     /// Returns the folders that a tool may read. A registered tool gets its configured "folder", or no access if it has none. A local-only tool without that
     /// setting gets the folders allowed for this peer's agents.
     /// </summary>
-    public ToolFolders Of(JsonElement configuration) =>
-        configuration.TextOf("folder") is { } folder ? new ToolFolders([Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))], dataDirectory)
-        : configuration.FlagOf(IsLocal) ? this
+    public ToolFolders ForConfiguration(JsonElement configuration) =>
+        configuration.GetStringOrNull("folder") is { } folder ? new ToolFolders([Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))], dataDirectory)
+        : configuration.GetBooleanOrFalse(LocalSetting) ? this
         : new ToolFolders([], dataDirectory);
 
     /// <summary>The name of the setting that marks a tool as available only to this peer's agents.</summary>
-    public const string IsLocal = "local";
+    public const string LocalSetting = "local";
 
     /// <summary>The name of the setting that marks a tool's calls as private because the tool reads files.</summary>
-    public const string IsPrivate = "private";
+    public const string PrivateSetting = "private";
 
     /// <summary>The error message for a tool that has no allowed folder.</summary>
-    public const string Closed = "This tool has no access to any folder. Start the peer in the folder that contains the files, or pass --tool-folder DIR.";
+    public const string NoAccessMessage = "This tool has no access to any folder. Start the peer in the folder that contains the files, or pass --tool-folder DIR.";
 
     /// <summary>Whether at least one folder is allowed.</summary>
-    public bool IsOpen => folders.Count > 0;
+    public bool HasFolders => folders.Count > 0;
 
     /// <summary>The first allowed folder, or null if there is none.</summary>
     public string? First => folders.Count > 0 ? folders[0] : null;
 
     /// <summary>Resolves a path to an existing file or folder that tools may read. Returns the full path or a refusal.</summary>
     /// <param name="path">An absolute path, or a path relative to one of the allowed folders.</param>
-    public (string? Path, Refusal? Refusal) Find(string path)
+    public (string? Path, Refusal? Refusal) Resolve(string path)
     {
-        if (!IsOpen)
+        if (!HasFolders)
         {
-            return Refused(Closed);
+            return Refused(NoAccessMessage);
         }
 
         var candidates = folders.Select(folder => (Folder: folder, Full: Path.GetFullPath(path, folder))).Where(c => IsInside(c.Folder, c.Full)).ToList();
@@ -65,46 +65,46 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
             return Refused($"'{path}' is outside the folders that tools may read: {string.Join(", ", folders)}. Add a folder with --tool-folder DIR.");
         }
 
-        var there = candidates.Find(c => Path.Exists(c.Full));
-        return there.Full is null ? Refused($"'{path}' was not found in {string.Join(", ", folders)}.")
-            : IsClosed(there.Folder, there.Full) ? Refused($"Access to '{path}' is denied. Tools cannot read hidden files, links or the peer's data directory.")
-            : (there.Full, null);
+        var existing = candidates.Find(c => Path.Exists(c.Full));
+        return existing.Full is null ? Refused($"'{path}' was not found in {string.Join(", ", folders)}.")
+            : IsBlocked(existing.Folder, existing.Full) ? Refused($"Access to '{path}' is denied. Tools cannot read hidden files, links or the peer's data directory.")
+            : (existing.Full, null);
     }
 
     /// <summary>Returns whether a path is inside an allowed folder, even if the path itself is blocked.</summary>
     public bool Contains(string path) => folders.Any(folder => IsInside(folder, path));
 
     /// <summary>Returns a path relative to the allowed folder that contains it, for use in results.</summary>
-    public string NameOf(string path) =>
+    public string GetRelativeName(string path) =>
         folders.FirstOrDefault(folder => IsInside(folder, path)) is { } folder ? Path.GetRelativePath(folder, path).Replace('\\', '/') : path;
 
     /// <summary>Enumerates the full paths of the files under an allowed folder, skipping installed packages.</summary>
-    public IEnumerable<string> FilesIn(string folder) =>
-        IsOwnData(folder)
+    public IEnumerable<string> EnumerateFiles(string folder) =>
+        IsInDataDirectory(folder)
             ? []
-            : new FileSystemEnumerable<string>(folder, (ref entry) => entry.ToFullPath(), Walk)
+            : new FileSystemEnumerable<string>(folder, (ref entry) => entry.ToFullPath(), WalkOptions)
             {
                 ShouldIncludePredicate = (ref entry) => !entry.IsDirectory,
-                ShouldRecursePredicate = (ref entry) => entry.FileName is not Packages && !IsOwnData(entry.ToFullPath()),
+                ShouldRecursePredicate = (ref entry) => entry.FileName is not PackagesFolder && !IsInDataDirectory(entry.ToFullPath()),
             };
 
     /// <summary>Returns a sentence that lists some readable files with the given extensions, or an empty string if there are none.</summary>
-    public string Suggest(IReadOnlySet<string> extensions)
+    public string SuggestFiles(IReadOnlySet<string> extensions)
     {
         var files = folders
             .Where(Directory.Exists)
-            .SelectMany(FilesIn)
+            .SelectMany(EnumerateFiles)
             .Take(10_000)
             .Where(file => extensions.Contains(Path.GetExtension(file)))
             .Take(MaxListed)
-            .Select(NameOf)
+            .Select(GetRelativeName)
             .ToList();
         return files.Count == 0 ? "" : $" Available files: {string.Join(", ", files)}.";
     }
 
-    private bool IsClosed(string folder, string path)
+    private bool IsBlocked(string folder, string path)
     {
-        if (IsOwnData(path))
+        if (IsInDataDirectory(path))
         {
             return true;
         }
@@ -121,18 +121,18 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     }
 
     // Resolve links first, because the data directory or a folder may have been specified through a link.
-    private bool IsOwnData(string path) => IsInside(WithoutLinks(Path.GetFullPath(dataDirectory)), WithoutLinks(path));
+    private bool IsInDataDirectory(string path) => IsInside(ResolveLinks(Path.GetFullPath(dataDirectory)), ResolveLinks(path));
 
-    private static string WithoutLinks(string path, int links = 0)
+    private static string ResolveLinks(string path, int links = 0)
     {
-        if (links == MaxLinks || Path.GetDirectoryName(path) is not { } above)
+        if (links == MaxLinks || Path.GetDirectoryName(path) is not { } parent)
         {
             return path;
         }
 
-        var folder = WithoutLinks(above, links);
-        var here = Path.GetFullPath(Path.Combine(folder, Path.GetFileName(path)));
-        return new FileInfo(here).LinkTarget is { } target ? WithoutLinks(Path.Combine(folder, target), links + 1) : here;
+        var folder = ResolveLinks(parent, links);
+        var resolved = Path.GetFullPath(Path.Combine(folder, Path.GetFileName(path)));
+        return new FileInfo(resolved).LinkTarget is { } target ? ResolveLinks(Path.Combine(folder, target), links + 1) : resolved;
     }
 
     private static bool IsInside(string folder, string path) =>

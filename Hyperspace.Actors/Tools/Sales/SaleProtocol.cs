@@ -44,5 +44,5 @@ public sealed record SaleResponse(int Status, IReadOnlyList<(string Name, string
     public IAsyncEnumerable<string>? Stream { get; init; }
 
     /// <summary>The response's share of the response budget. Dispose it after the body has been sent or sending has failed.</summary>
-    public IDisposable? Underway { get; init; }
+    public IDisposable? ResponseLease { get; init; }
 }

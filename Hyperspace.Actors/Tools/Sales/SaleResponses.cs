@@ -16,7 +16,7 @@ namespace Hyperspace.Actors.Tools.Sales;
 internal static class SaleResponses
 {
     private const string Json = "application/json";
-    private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions RelaxedJsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Creates a problem response for a failure unrelated to payment (RFC 9457, type about:blank).</summary>
     public static SaleResponse Problem(int status, string title, string detail, TimeSpan? retryAfter = null, string? code = null)
@@ -71,7 +71,7 @@ internal static class SaleResponses
     /// Serializes a result body. The body has the <c>tool.invoke</c> fields <c>{ok, content, structured, blocks, truncated, leftOut, error, durationMs}</c>,
     /// plus <c>charged</c>. The same outcome always produces the same bytes.
     /// </summary>
-    public static byte[] BodyOf(ToolOutcome outcome) =>
+    public static byte[] SerializeBody(ToolOutcome outcome) =>
         Bytes(
             new JsonObject
             {
@@ -88,7 +88,7 @@ internal static class SaleResponses
         );
 
     /// <summary>Returns the SHA-256 hash of a body as 64 hex digits.</summary>
-    public static string HashOf(byte[] body) => Convert.ToHexStringLower(SHA256.HashData(body));
+    public static string ComputeHash(byte[] body) => Convert.ToHexStringLower(SHA256.HashData(body));
 
     /// <summary>
     /// Creates the response for a paid result, with the receipt header of the payment protocol that was used. Both sides use the payment's nonce to find the
@@ -110,15 +110,15 @@ internal static class SaleResponses
 
     /// <summary>Creates the response for a call that failed and was not charged.</summary>
     public static SaleResponse NotCharged(byte[] body, ToolOutcome outcome, VerifiedCharge charge) =>
-        new(outcome.Error.StartsWith(ErrorCodes.Timeout, StringComparison.Ordinal) ? 504 : 502, [NoStore, GivenBack(charge)], Json, body);
+        new(outcome.Error.StartsWith(ErrorCodes.Timeout, StringComparison.Ordinal) ? 504 : 502, [NoStore, CreateRefundHeader(charge)], Json, body);
 
     /// <summary>Creates the header that confirms a final refund. MPP has no such receipt, so MPP payers also get the x402 header.</summary>
-    public static (string, string) GivenBack(VerifiedCharge charge)
+    public static (string, string) CreateRefundHeader(VerifiedCharge charge)
     {
         var authorization = charge.Authorization;
         var isVersion1 = charge.Protocol == PaymentProtocol.X402Version1;
-        var told = new X402Settled(authorization.ChainId, Convert.FromHexString(authorization.From.AsSpan(2)), 0) { ErrorReason = X402Settled.ToolFailed };
-        return (isVersion1 ? X402Version1.Response : X402Headers.Response, told.ToHeader(isVersion1));
+        var settlement = new X402Settled(authorization.ChainId, Convert.FromHexString(authorization.From.AsSpan(2)), 0) { ErrorReason = X402Settled.ToolFailed };
+        return (isVersion1 ? X402Version1.Response : X402Headers.Response, settlement.ToHeader(isVersion1));
     }
 
     private static SaleResponse PaymentRequired(int status, JsonObject body, IEnumerable<(string, string)> headers) =>
@@ -128,5 +128,5 @@ internal static class SaleResponses
 
     private static (string, string) NoStore => ("Cache-Control", "no-store");
 
-    private static byte[] Bytes(JsonObject json) => Encoding.UTF8.GetBytes(json.ToJsonString(Plain));
+    private static byte[] Bytes(JsonObject json) => Encoding.UTF8.GetBytes(json.ToJsonString(RelaxedJsonOptions));
 }

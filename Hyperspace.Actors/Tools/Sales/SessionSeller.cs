@@ -21,33 +21,33 @@ namespace Hyperspace.Actors.Tools.Sales;
 /// Serves streaming tools to HTTP clients that pay per token with vouchers from an escrow channel. Tokens are sent as server-sent events. When the voucher is
 /// exhausted, the stream pauses and requests another, then resumes after the client posts it to the same URL.
 /// </summary>
-internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IReadOnlyActorRegistry registry, TimeProvider time)
+internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier verifier, IReadOnlyActorRegistry registry, TimeProvider time)
 {
-    private const string OnChainPayer = "eip155:";
+    private const string OnChainPayerPrefix = "eip155:";
     private const int SuggestedTokens = 1000;
     private int _running;
 
     /// <summary>Returns whether streams can be paid for in the tool's currency.</summary>
-    public bool Takes(ToolDefinition definition) => desk.Accepts(definition.Price.Currency);
+    public bool AcceptsCurrency(ToolDefinition definition) => verifier.Accepts(definition.Price.Currency);
 
     public async Task<SaleResponse> ServeAsync(RegisteredTool tool, SaleRequest request, CancellationToken cancellationToken)
     {
         var definition = tool.Definition;
         var route = new SessionRoute(
-            ToolSeller.Prefix + definition.Name + request.Query,
+            ToolSeller.PathPrefix + definition.Name + request.Query,
             definition.GetCost(1),
             definition.GetCost(SuggestedTokens),
             definition.Description,
             request.PaymentSession is [var hinted] && ChannelIds.IsValidId(hinted) ? new ChannelId(hinted) : null
         );
-        var given = request.Authorization.Where(MppCredential.IsPayment).ToList();
-        if (given is not [var header])
+        var credentials = request.Authorization.Where(MppCredential.IsPayment).ToList();
+        if (credentials is not [var header])
         {
             return calls.Find(definition.Name, request.Parameters, streams: true).Refusal is { } unservable
                 ? SaleResponses.Refused(unservable)
-                : Ask(
+                : CreateChallengeResponse(
                     route,
-                    given.Count == 0
+                    credentials.Count == 0
                         ? PaymentProblem.Required(
                             $"'{route.Path}' streams tokens at {definition.Price} per {definition.PerTokens}. Respond to one of the payment challenges."
                         )
@@ -55,16 +55,16 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
                 );
         }
 
-        var (credential, problem) = desk.ReadCredential(header, route);
+        var (credential, problem) = verifier.ReadCredential(header, route);
         if (credential is null)
         {
-            return Ask(route, problem!);
+            return CreateChallengeResponse(route, problem!);
         }
 
         // A POST without a body only delivers a voucher for a running stream.
-        var isContent = credential.Action is SessionAction.Open or SessionAction.Voucher && !request.IsBarePost;
+        var requestsContent = credential.Action is SessionAction.Open or SessionAction.Voucher && !request.IsBarePost;
         if (
-            isContent
+            requestsContent
             && (
                 calls.Find(definition.Name, request.Parameters, streams: true).Refusal
                 ?? await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false)
@@ -77,29 +77,29 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
 
         return await ApplyAsync(credential).ConfigureAwait(false) switch
         {
-            PayeeChannelView view when view.Deposit.Currency != definition.Price.Currency => Ask(
+            PayeeChannelView view when view.Deposit.Currency != definition.Price.Currency => CreateChallengeResponse(
                 route,
                 PaymentProblem.NotVerified("The channel's currency differs from the currency of the tool's price.")
             ),
-            PayeeChannelView view when isContent => Stream(tool, request.Parameters, credential, view, cancellationToken),
-            PayeeChannelView view => Receipt(credential, view),
-            VoucherRefused { Code: ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentOverDeposit } refused => Ask(
+            PayeeChannelView view when requestsContent => CreateStreamResponse(tool, request.Parameters, credential, view, cancellationToken),
+            PayeeChannelView view => CreateReceiptResponse(credential, view),
+            VoucherRefused { Code: ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentOverDeposit } refused => CreateChallengeResponse(
                 route,
                 PaymentProblem.Insufficient(refused.Message)
             ),
-            VoucherRefused refused => Ask(route, PaymentProblem.NotVerified(refused.Message)),
-            Refusal { Code: ErrorCodes.ChannelNotFound or ErrorCodes.ChannelRefused } refused => Ask(route, PaymentProblem.NotVerified(refused.Message)),
+            VoucherRefused refused => CreateChallengeResponse(route, PaymentProblem.NotVerified(refused.Message)),
+            Refusal { Code: ErrorCodes.ChannelNotFound or ErrorCodes.ChannelRefused } refused => CreateChallengeResponse(route, PaymentProblem.NotVerified(refused.Message)),
             Refusal refused => SaleResponses.Refused(refused),
             var other => throw new InvalidOperationException($"Unexpected reply from the payee channel: {other.GetType().Name}."),
         };
     }
 
-    private SaleResponse Ask(SessionRoute route, PaymentProblem problem) => SaleResponses.PaymentRequired(problem, desk.CreateChallenges(route));
+    private SaleResponse CreateChallengeResponse(SessionRoute route, PaymentProblem problem) => SaleResponses.PaymentRequired(problem, verifier.CreateChallenges(route));
 
     /// <summary>Opens the channel from its on-chain state and applies the credential's action. Returns the updated channel or a refusal.</summary>
     private async Task<object> ApplyAsync(SessionCredential credential)
     {
-        var opened = await AskAsync(new PayeeChannelCommands.OpenOnChain(credential.ChannelId, credential.ChainId, credential.Profile.Domain))
+        var opened = await AskChannelAsync(new PayeeChannelCommands.OpenOnChain(credential.ChannelId, credential.ChainId, credential.Profile.Domain))
             .ConfigureAwait(false);
         if (opened is not PayeeChannelView view)
         {
@@ -107,12 +107,12 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         }
 
         // A payer with a peer id pays over RPC. Reject its channel here, so that a third party that has seen its vouchers cannot spend its balance.
-        if (!view.PayerPeerId.Value.StartsWith(OnChainPayer, StringComparison.Ordinal))
+        if (!view.PayerPeerId.Value.StartsWith(OnChainPayerPrefix, StringComparison.Ordinal))
         {
             return new Refusal(ErrorCodes.ChannelRefused, "This channel is reserved for payments between peers. Open a separate channel for HTTP.");
         }
 
-        var done = await AskAsync(
+        var done = await AskChannelAsync(
                 credential.Action switch
                 {
                     SessionAction.TopUp => new PayeeChannelCommands.TopUp(credential.ChannelId, view.PayerPeerId, view.Deposit.MicroUnits),
@@ -124,7 +124,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         return done is VoucherAccepted accepted ? view with { Accepted = accepted.Accepted, Spent = accepted.Spent } : done;
     }
 
-    private SaleResponse Receipt(SessionCredential credential, PayeeChannelView view)
+    private SaleResponse CreateReceiptResponse(SessionCredential credential, PayeeChannelView view)
     {
         var receipt = StreamEvents.CreateReceipt(credential, view.Accepted, view.Spent, tokens: null, time.GetUtcNow());
         return new SaleResponse(
@@ -135,7 +135,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         );
     }
 
-    private SaleResponse Stream(
+    private SaleResponse CreateStreamResponse(
         RegisteredTool tool,
         string parameters,
         SessionCredential credential,
@@ -143,20 +143,20 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         CancellationToken cancellationToken
     )
     {
-        if (Volatile.Read(ref _running) >= ToolLimits.Streams)
+        if (Volatile.Read(ref _running) >= ToolLimits.MaxStreams)
         {
             return SaleResponses.Refused(
-                new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {ToolLimits.Streams} streams. Try again later.")
+                new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {ToolLimits.MaxStreams} streams. Try again later.")
             );
         }
 
         return new SaleResponse(200, [("Cache-Control", "no-cache, no-transform, private")], StreamEvents.ContentType, ReadOnlyMemory<byte>.Empty)
         {
-            Stream = EventsAsync(tool, parameters, credential, view, cancellationToken),
+            Stream = StreamEventsAsync(tool, parameters, credential, view, cancellationToken),
         };
     }
 
-    private async IAsyncEnumerable<string> EventsAsync(
+    private async IAsyncEnumerable<string> StreamEventsAsync(
         RegisteredTool tool,
         string parameters,
         SessionCredential credential,
@@ -168,7 +168,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         var started = time.GetTimestamp();
         string? error = null;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var queue = Channel.CreateBounded<string>(new BoundedChannelOptions(ToolLimits.StreamTokensAhead) { SingleReader = true, SingleWriter = true });
+        var queue = Channel.CreateBounded<string>(new BoundedChannelOptions(ToolLimits.MaxBufferedTokens) { SingleReader = true, SingleWriter = true });
         Interlocked.Increment(ref _running);
         var pump = calls.PumpAsync(tool, parameters, new CallKey(view.PayerPeerId.Value, Guid.CreateVersion7().ToString("N")), queue.Writer, stop.Token);
         string? failed = null;
@@ -185,9 +185,9 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
                 time,
                 tool.Definition.Name
             );
-            await foreach (var happened in meter.RunAsync(queue.Reader, cancellationToken).ConfigureAwait(false))
+            await foreach (var evt in meter.RunAsync(queue.Reader, cancellationToken).ConfigureAwait(false))
             {
-                switch (happened)
+                switch (evt)
                 {
                     case MeteredEvent.Paid paid:
                         (accepted, spent, tokens) = (paid.Accepted, paid.Spent, paid.Tokens);
@@ -211,7 +211,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
             failed = await pump.ConfigureAwait(false);
         }
 
-        calls.Served(tool, view.PayerPeerId, tool.Definition.GetCost(tokens), time.GetElapsedTime(started), error ?? failed);
+        calls.ReportServed(tool, view.PayerPeerId, tool.Definition.GetCost(tokens), time.GetElapsedTime(started), error ?? failed);
         if ((error ?? failed) is { } reason)
         {
             yield return StreamEvents.Error(reason[..Math.Max(0, reason.IndexOf(':', StringComparison.Ordinal))], reason);
@@ -221,7 +221,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
     }
 
     // Ignores the request's cancellation: the voucher may already be persisted, so its outcome must be awaited.
-    private async Task<object> AskAsync(IPayeeChannelMessage message)
+    private async Task<object> AskChannelAsync(IPayeeChannelMessage message)
     {
         try
         {

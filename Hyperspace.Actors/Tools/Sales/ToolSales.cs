@@ -12,5 +12,5 @@ public sealed class ToolSales
             : Task.FromResult(SaleResponses.Problem(503, "Not Ready", "This peer is still starting. Try again shortly."));
 
     /// <summary>Sets the seller that serves all subsequent requests.</summary>
-    internal void Open(ToolSeller seller) => _seller = seller;
+    internal void SetSeller(ToolSeller seller) => _seller = seller;
 }

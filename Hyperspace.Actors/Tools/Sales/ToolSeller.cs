@@ -20,23 +20,23 @@ namespace Hyperspace.Actors.Tools.Sales;
 /// starts after its payment is persisted, runs only once, and runs to completion.
 /// </summary>
 internal sealed partial class ToolSeller(
-    ToolCalls calls,
+    InboundToolCalls calls,
     ToolCatalog catalog,
-    ChargeVerifier desk,
+    ChargeVerifier verifier,
     SessionSeller sessions,
     PayerBalanceCache funds,
     IReadOnlyActorRegistry registry,
-    OutcomeCache outcomes,
-    PaidRuns runs,
-    ResponseBudget underway,
+    ToolResultCache results,
+    InFlightToolRuns runs,
+    ResponseBudget responseBudget,
     TimeProvider time
 )
 {
     /// <summary>The URL path prefix under which tools are sold.</summary>
-    public const string Prefix = "/pay/";
+    public const string PathPrefix = "/pay/";
 
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan TimeToSettle = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan SettlementMargin = TimeSpan.FromMinutes(1);
 
     public async Task<SaleResponse> ServeAsync(SaleRequest request, CancellationToken cancellationToken)
     {
@@ -57,21 +57,21 @@ internal sealed partial class ToolSeller(
 
     private async Task<SaleResponse> SellAsync(SaleRequest request, CancellationToken cancellationToken)
     {
-        using var counted = await calls.TryBeginAsync(cancellationToken).ConfigureAwait(false);
-        if (counted is null)
+        using var callScope = await calls.TryBeginAsync(cancellationToken).ConfigureAwait(false);
+        if (callScope is null)
         {
-            return SaleResponses.Refused(ToolCalls.Stopping);
+            return SaleResponses.Refused(InboundToolCalls.ShuttingDown);
         }
 
-        var asked = catalog.State.Tools.GetValueOrDefault(request.Tool);
+        var requestedTool = catalog.State.Tools.GetValueOrDefault(request.Tool);
         if (request.QueryParameters is { } query)
         {
-            request = request with { Parameters = catalog.Schemas.Read(asked?.Definition.InputSchema ?? "", query) };
+            request = request with { Parameters = catalog.Schemas.ConvertQuery(requestedTool?.Definition.InputSchema ?? "", query) };
         }
 
-        if (asked is { Definition: { Streams: true, Price.IsZero: false } } && sessions.Takes(asked.Definition))
+        if (requestedTool is { Definition: { Streams: true, Price.IsZero: false } } && sessions.AcceptsCurrency(requestedTool.Definition))
         {
-            return await sessions.ServeAsync(asked, request, cancellationToken).ConfigureAwait(false);
+            return await sessions.ServeAsync(requestedTool, request, cancellationToken).ConfigureAwait(false);
         }
 
         var (tool, unservable) = calls.Find(request.Tool, request.Parameters, streams: false);
@@ -81,7 +81,7 @@ internal sealed partial class ToolSeller(
         }
 
         var definition = tool.Definition;
-        if (definition.Price.IsZero || !desk.Accepts(definition.Price.Currency))
+        if (definition.Price.IsZero || !verifier.Accepts(definition.Price.Currency))
         {
             return SaleResponses.Refused(new Refusal(ErrorCodes.ToolNotFound, $"'{definition.Name}' is not sold over HTTP. Call it from a peer session."));
         }
@@ -96,48 +96,48 @@ internal sealed partial class ToolSeller(
             );
         }
 
-        var route = new ChargeRoute(Prefix + definition.Name + request.Query, definition.Price, definition.Description, DigestOf(request.Body.Span));
+        var route = new ChargeRoute(PathPrefix + definition.Name + request.Query, definition.Price, definition.Description, ComputeDigest(request.Body.Span));
         var (charge, problem) = Verify(request, route);
         if (charge is null)
         {
-            return Ask(problem!);
+            return CreateChallengeResponse(problem!);
         }
 
         var call = new CallKey(charge.Authorization.PayerKey.Value, charge.Authorization.PaymentId);
-        if (underway.IsFullFor(call.Caller))
+        if (responseBudget.IsFullFor(call.Caller))
         {
             return SaleResponses.Refused(
                 new Refusal(ErrorCodes.RateLimited, "Too many large responses are still in flight. Nothing was charged. Read the pending responses, then try again.")
             );
         }
 
-        var fingerprint = OutcomeCache.FingerprintOf(definition.Name, request.Parameters);
+        var fingerprint = ToolResultCache.ComputeFingerprint(definition.Name, request.Parameters);
         if (
-            outcomes.Find(call, fingerprint).Outcome is null
+            results.Find(call, fingerprint).Outcome is null
             && !runs.IsRunning(call)
-            && await ObjectionAsync().ConfigureAwait(false) is { } objection
-            && (await outcomes.FindPaidAsync(call, fingerprint).ConfigureAwait(false)).Outcome is null
+            && await ValidateAsync().ConfigureAwait(false) is { } errorResponse
+            && (await results.FindPaidAsync(call, fingerprint).ConfigureAwait(false)).Outcome is null
         )
         {
-            return objection;
+            return errorResponse;
         }
 
-        return await TakeAsync(charge, definition.Name, fingerprint, request.IdempotencyKeys is [var key] ? key : null).ConfigureAwait(false) switch
+        return await AcceptChargeAsync(charge, definition.Name, fingerprint, request.IdempotencyKeys is [var key] ? key : null).ConfigureAwait(false) switch
         {
-            ChargeAccepted { WasRefunded: true } when outcomes.Find(call, fingerprint).Outcome is null => Ask(
+            ChargeAccepted { WasRefunded: true } when results.Find(call, fingerprint).Outcome is null => CreateChallengeResponse(
                 PaymentProblem.NotVerified("This payment was refunded after a failed call and cannot be reused. Respond to a new payment challenge."),
-                SaleResponses.GivenBack(charge)
+                SaleResponses.CreateRefundHeader(charge)
             ),
             ChargeAccepted accepted => await RunAsync(tool, request.Parameters, fingerprint, charge, accepted, cancellationToken).ConfigureAwait(false),
-            Refusal { Code: ErrorCodes.PaymentInsufficient } refusal => Ask(PaymentProblem.Insufficient(refusal.Message)),
-            Refusal { Code: ErrorCodes.PayerOwes or ErrorCodes.InvalidAmount } refusal => Ask(PaymentProblem.NotVerified(refusal.Message)),
-            Refusal { Code: ErrorCodes.Conflict } refusal when request.IdempotencyKeys.Count == 0 => Ask(PaymentProblem.NotVerified(refusal.Message)),
+            Refusal { Code: ErrorCodes.PaymentInsufficient } refusal => CreateChallengeResponse(PaymentProblem.Insufficient(refusal.Message)),
+            Refusal { Code: ErrorCodes.PayerOwes or ErrorCodes.InvalidAmount } refusal => CreateChallengeResponse(PaymentProblem.NotVerified(refusal.Message)),
+            Refusal { Code: ErrorCodes.Conflict } refusal when request.IdempotencyKeys.Count == 0 => CreateChallengeResponse(PaymentProblem.NotVerified(refusal.Message)),
             Refusal refusal => SaleResponses.Refused(refusal),
             var other => throw new InvalidOperationException($"Unexpected reply from the charges actor: {other.GetType().Name}."),
         };
 
-        async ValueTask<SaleResponse?> ObjectionAsync() =>
-            charge.ExpiryProblem is { } late ? Ask(late)
+        async ValueTask<SaleResponse?> ValidateAsync() =>
+            charge.ExpiryProblem is { } late ? CreateChallengeResponse(late)
             : await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false) is { } unready
                 ? SaleResponses.Refused(unready with { Code = ErrorCodes.PeerUnreachable })
             : runs.IsFull
@@ -146,10 +146,10 @@ internal sealed partial class ToolSeller(
                 )
             : null;
 
-        SaleResponse Ask(PaymentProblem why, params IEnumerable<(string, string)> headers)
+        SaleResponse CreateChallengeResponse(PaymentProblem paymentProblem, params IEnumerable<(string, string)> headers)
         {
-            var asked = SaleResponses.PaymentRequired(why, desk.CreateChallenge(route, why.Detail));
-            return asked with { Headers = [.. asked.Headers, .. headers] };
+            var requestedTool = SaleResponses.PaymentRequired(paymentProblem, verifier.CreateChallenge(route, paymentProblem.Detail));
+            return requestedTool with { Headers = [.. requestedTool.Headers, .. headers] };
         }
     }
 
@@ -159,23 +159,23 @@ internal sealed partial class ToolSeller(
         return (mpp, request.PaymentSignature, request.XPayment) switch
         {
             ([], [], []) => (null, PaymentProblem.Required($"'{route.Path}' costs {route.Price}. Respond to one of the payment challenges.")),
-            ([var credential], [], []) => desk.VerifyMpp(credential, route),
-            ([], [var payment], []) => desk.VerifyX402(payment, route),
-            ([], [], [var payment]) => desk.VerifyX402Version1(payment, route),
+            ([var credential], [], []) => verifier.VerifyMpp(credential, route),
+            ([], [var payment], []) => verifier.VerifyX402(payment, route),
+            ([], [], [var payment]) => verifier.VerifyX402Version1(payment, route),
             _ => (null, PaymentProblem.Malformed("The request contains more than one payment. Send exactly one Authorization: Payment, PAYMENT-SIGNATURE or X-PAYMENT header.")),
         };
     }
 
     // Ignores the request's cancellation: the payment may already be persisted, so its outcome must be awaited.
-    private async Task<object> TakeAsync(VerifiedCharge charge, string tool, string fingerprint, string? idempotencyKey)
+    private async Task<object> AcceptChargeAsync(VerifiedCharge charge, string tool, string fingerprint, string? idempotencyKey)
     {
         var authorization = charge.Authorization;
         try
         {
-            var held = await funds.GetBalanceAsync(authorization.ChainId, authorization.Value.Currency, authorization.From).ConfigureAwait(false);
+            var balance = await funds.GetBalanceAsync(authorization.ChainId, authorization.Value.Currency, authorization.From).ConfigureAwait(false);
 
             // An x402 payment is fully visible on chain, but the challenge in an MPP credential is not.
-            var accept = new ChargeCommands.Accept(authorization.PayerKey, authorization, fingerprint, idempotencyKey, held)
+            var accept = new ChargeCommands.Accept(authorization.PayerKey, authorization, fingerprint, idempotencyKey, balance)
             {
                 IsSecret = charge.Protocol == PaymentProtocol.Mpp,
                 Tool = tool,
@@ -205,7 +205,7 @@ internal sealed partial class ToolSeller(
     )
     {
         var call = new CallKey(accepted.PayerKey.Value, accepted.PaymentId);
-        var outcome = (accepted.IsDuplicate ? await outcomes.FindPaidAsync(call, fingerprint).ConfigureAwait(false) : outcomes.Find(call, fingerprint)).Outcome;
+        var outcome = (accepted.IsDuplicate ? await results.FindPaidAsync(call, fingerprint).ConfigureAwait(false) : results.Find(call, fingerprint)).Outcome;
         if (outcome is null && (accepted.WasServed || accepted.WasRefunded))
         {
             return SaleResponses.Refused(
@@ -214,45 +214,45 @@ internal sealed partial class ToolSeller(
         }
 
         byte[]? body = null;
-        IChargeMessage? ended = null;
+        IChargeMessage? completion = null;
         outcome ??= await runs.JoinAsync(
                 call,
                 fingerprint,
-                limit => RunWithinAsync(tool, parameters, call, charge.Authorization, limit),
-                async ran =>
+                limit => RunBeforePaymentExpiresAsync(tool, parameters, call, charge.Authorization, limit),
+                async runOutcome =>
                 {
-                    var finished = ran.Ok || !calls.RefundsFailedCalls ? ran : await GiveBackAsync(call, fingerprint, ran).ConfigureAwait(false);
-                    body = SaleResponses.BodyOf(finished);
-                    ended = finished.Refund.IsEmpty
-                        ? new ChargeCommands.Served(new PayerKey(call.Caller), call.RequestId, 200, SaleResponses.HashOf(body))
+                    var finished = runOutcome.Ok || !calls.RefundsFailedCalls ? runOutcome : await RefundAsync(call, fingerprint, runOutcome).ConfigureAwait(false);
+                    body = SaleResponses.SerializeBody(finished);
+                    completion = finished.Refund.IsEmpty
+                        ? new ChargeCommands.Served(new PayerKey(call.Caller), call.RequestId, 200, SaleResponses.ComputeHash(body))
                         {
-                            Outcome = OutcomeCache.ToKeep(call, fingerprint, finished),
+                            Outcome = ToolResultCache.ToPaidOutcome(call, fingerprint, finished),
                         }
-                        : new ChargeCommands.Failed(new PayerKey(call.Caller), call.RequestId, finished.Error, 200, SaleResponses.HashOf(body))
+                        : new ChargeCommands.Failed(new PayerKey(call.Caller), call.RequestId, finished.Error, 200, SaleResponses.ComputeHash(body))
                         {
                             PayerWasNotified = true,
                         };
                     var payer = new PayerId($"eip155:{charge.Authorization.ChainId}:{charge.Authorization.From}");
-                    return calls.Served(tool, payer, charge.Authorization.Value, finished);
+                    return calls.ReportServed(tool, payer, charge.Authorization.Value, finished);
                 },
                 finished =>
                 {
                     ChargeFaults.Hit(ChargeFaults.Ran);
-                    _ = EndAsync(ended!);
+                    _ = PersistOutcomeAsync(completion!);
                 },
                 cancellationToken
             )
             .ConfigureAwait(false)
             ?? throw new InvalidOperationException("The same payment was used for two different requests.");
-        body ??= SaleResponses.BodyOf(outcome);
-        var answer = outcome.Refund.IsEmpty
+        body ??= SaleResponses.SerializeBody(outcome);
+        var response = outcome.Refund.IsEmpty
             ? SaleResponses.Served(body, charge, call.RequestId, time.GetUtcNow())
             : SaleResponses.NotCharged(body, outcome, charge);
-        return answer with { Underway = underway.Count(call.Caller, body.Length) };
+        return response with { ResponseLease = responseBudget.Track(call.Caller, body.Length) };
     }
 
     /// <summary>Runs the tool and cancels it early enough to settle the payment before its authorization expires.</summary>
-    private async Task<ToolOutcome> RunWithinAsync(
+    private async Task<ToolOutcome> RunBeforePaymentExpiresAsync(
         RegisteredTool tool,
         string parameters,
         CallKey call,
@@ -260,27 +260,27 @@ internal sealed partial class ToolSeller(
         CancellationToken limit
     )
     {
-        var left = (long)authorization.ValidBefore - time.GetUtcNow().ToUnixTimeSeconds() - (long)TimeToSettle.TotalSeconds;
+        var remainingSeconds = (long)authorization.ValidBefore - time.GetUtcNow().ToUnixTimeSeconds() - (long)SettlementMargin.TotalSeconds;
         using var end = new CancellationTokenSource(
-            left < ToolLimits.RunTime.TotalSeconds ? TimeSpan.FromSeconds(Math.Max(left, 1)) : Timeout.InfiniteTimeSpan,
+            remainingSeconds < ToolLimits.MaxRunDuration.TotalSeconds ? TimeSpan.FromSeconds(Math.Max(remainingSeconds, 1)) : Timeout.InfiniteTimeSpan,
             time
         );
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit, end.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit, end.Token);
         try
         {
-            return await calls.RunAsync(tool, parameters, call, null, either.Token).ConfigureAwait(false);
+            return await calls.RunAsync(tool, parameters, call, null, linked.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (either.IsCancellationRequested)
+        catch (OperationCanceledException) when (linked.IsCancellationRequested)
         {
             return new ToolOutcome
             {
                 Ok = false,
                 Error =
                     $"{ErrorCodes.Timeout}: The tool did not finish "
-                        + $"{(limit.IsCancellationRequested ? $"within {ToolLimits.RunTime.TotalMinutes:0} minutes" : "before its payment expired")}.",
+                        + $"{(limit.IsCancellationRequested ? $"within {ToolLimits.MaxRunDuration.TotalMinutes:0} minutes" : "before its payment expired")}.",
             };
         }
     }
 
-    private static string? DigestOf(ReadOnlySpan<byte> body) => body.IsEmpty ? null : $"sha-256=:{Convert.ToBase64String(SHA256.HashData(body))}:";
+    private static string? ComputeDigest(ReadOnlySpan<byte> body) => body.IsEmpty ? null : $"sha-256=:{Convert.ToBase64String(SHA256.HashData(body))}:";
 }

@@ -10,8 +10,8 @@ namespace Hyperspace.Actors.Tools.Schemas;
 /// </summary>
 internal static class CanonicalSchema
 {
-    private static readonly string[] Sets = ["required", "enum", "type", "allOf", "anyOf", "oneOf"];
-    private static readonly string[] NamedByAuthors =
+    private static readonly string[] UnorderedKeywords = ["required", "enum", "type", "allOf", "anyOf", "oneOf"];
+    private static readonly string[] NameMapKeywords =
     [
         "properties",
         "patternProperties",
@@ -22,14 +22,14 @@ internal static class CanonicalSchema
         "dependencies",
     ];
 
-    private static readonly string[] Data = ["const", "default", "examples"];
+    private static readonly string[] DataKeywords = ["const", "default", "examples"];
 
     /// <summary>Returns the canonical form of a schema, or null if the JSON is invalid, has duplicate properties or is nested too deeply.</summary>
-    public static JsonNode? Of(string schema)
+    public static JsonNode? Canonicalize(string schema)
     {
         try
         {
-            return OfSchema(StrictJson.ParseNode(schema, new JsonDocumentOptions { AllowDuplicateProperties = false }));
+            return CanonicalizeSchema(StrictJson.ParseNode(schema, new JsonDocumentOptions { AllowDuplicateProperties = false }));
         }
         catch (JsonException)
         {
@@ -38,35 +38,35 @@ internal static class CanonicalSchema
     }
 
     /// <summary>Returns the canonical form of a schema as JSON text. Input that cannot be parsed is returned unchanged.</summary>
-    public static string TextOf(string schema) => Of(schema)?.ToJsonString() ?? schema;
+    public static string ToCanonicalString(string schema) => Canonicalize(schema)?.ToJsonString() ?? schema;
 
-    private static JsonNode? OfSchema(JsonNode? node) =>
+    private static JsonNode? CanonicalizeSchema(JsonNode? node) =>
         node switch
         {
             JsonObject members => Sorted(members, (name, value) => value switch
                 {
-                    _ when Data.Contains(name) => OfData(value),
-                    JsonArray items when Sets.Contains(name) => Sorted(items, name == "enum" ? OfData : OfSchema),
-                    JsonObject named when NamedByAuthors.Contains(name) => Sorted(named, (_, each) =>
-                        each is JsonArray names ? Sorted(names, OfData) : OfSchema(each)
+                    _ when DataKeywords.Contains(name) => CanonicalizeData(value),
+                    JsonArray items when UnorderedKeywords.Contains(name) => Sorted(items, name == "enum" ? CanonicalizeData : CanonicalizeSchema),
+                    JsonObject named when NameMapKeywords.Contains(name) => Sorted(named, (_, each) =>
+                        each is JsonArray names ? Sorted(names, CanonicalizeData) : CanonicalizeSchema(each)
                     ),
-                    _ => OfSchema(value),
+                    _ => CanonicalizeSchema(value),
                 }),
-            JsonArray items => new JsonArray([.. items.Select(OfSchema)]),
+            JsonArray items => new JsonArray([.. items.Select(CanonicalizeSchema)]),
             _ => node?.DeepClone(),
         };
 
-    private static JsonNode? OfData(JsonNode? node) =>
+    private static JsonNode? CanonicalizeData(JsonNode? node) =>
         node switch
         {
-            JsonObject members => Sorted(members, (_, value) => OfData(value)),
-            JsonArray items => new JsonArray([.. items.Select(OfData)]),
+            JsonObject members => Sorted(members, (_, value) => CanonicalizeData(value)),
+            JsonArray items => new JsonArray([.. items.Select(CanonicalizeData)]),
             _ => node?.DeepClone(),
         };
 
-    private static JsonObject Sorted(JsonObject members, Func<string, JsonNode?, JsonNode?> of) =>
-        new(members.OrderBy(m => m.Key, StringComparer.Ordinal).Select(m => KeyValuePair.Create(m.Key, of(m.Key, m.Value))));
+    private static JsonObject Sorted(JsonObject members, Func<string, JsonNode?, JsonNode?> canonicalize) =>
+        new(members.OrderBy(m => m.Key, StringComparer.Ordinal).Select(m => KeyValuePair.Create(m.Key, canonicalize(m.Key, m.Value))));
 
-    private static JsonArray Sorted(JsonArray items, Func<JsonNode?, JsonNode?> of) =>
-        new([.. items.Select(of).OrderBy(i => i?.ToJsonString() ?? "null", StringComparer.Ordinal)]);
+    private static JsonArray Sorted(JsonArray items, Func<JsonNode?, JsonNode?> canonicalize) =>
+        new([.. items.Select(canonicalize).OrderBy(i => i?.ToJsonString() ?? "null", StringComparer.Ordinal)]);
 }

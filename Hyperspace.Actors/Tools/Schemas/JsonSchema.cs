@@ -33,7 +33,7 @@ public sealed class JsonSchema
     private readonly Dictionary<string, JsonElement> _references = new(StringComparer.Ordinal);
     private readonly Dictionary<string, JsonElement> _anchors = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Regex?> _patterns = new(StringComparer.Ordinal);
-    private readonly SortedSet<string> _open = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _unenforced = new(StringComparer.Ordinal);
     private bool _hasScopes;
 
     private JsonSchema(JsonElement root) => _root = root;
@@ -45,7 +45,7 @@ public sealed class JsonSchema
     internal IReadOnlyDictionary<string, Regex?> Patterns => _patterns;
 
     /// <summary>One message for each unresolvable <c>$ref</c> and each unsupported pattern. These rules are not enforced.</summary>
-    public IReadOnlyCollection<string> Open => _open;
+    public IReadOnlyCollection<string> UnenforcedRules => _unenforced;
 
     /// <summary>Compiles a schema. Returns false and an error message if the schema is invalid or too large.</summary>
     public static bool TryCompile(string json, [NotNullWhen(true)] out JsonSchema? schema, out string error)
@@ -121,13 +121,13 @@ public sealed class JsonSchema
             switch (keyword.Name)
             {
                 case "$ref":
-                    AddReference(Text(keyword.Value, path));
+                    AddReference(RequireString(keyword.Value, path));
                     break;
                 case "pattern":
-                    AddPattern(Text(keyword.Value, path));
+                    AddPattern(RequireString(keyword.Value, path));
                     break;
                 case "patternProperties":
-                    foreach (var property in Members(keyword.Value, path))
+                    foreach (var property in RequireObject(keyword.Value, path))
                     {
                         AddPattern(property.Name);
                         Compile(property.Value, $"{path}/{property.Name}");
@@ -135,18 +135,18 @@ public sealed class JsonSchema
 
                     break;
                 case "properties" or "$defs" or "definitions" or "dependentSchemas":
-                    foreach (var property in Members(keyword.Value, path))
+                    foreach (var property in RequireObject(keyword.Value, path))
                     {
                         Compile(property.Value, $"{path}/{property.Name}");
                     }
 
                     break;
                 case "dependencies":
-                    foreach (var property in Members(keyword.Value, path))
+                    foreach (var property in RequireObject(keyword.Value, path))
                     {
                         if (property.Value.ValueKind == JsonValueKind.Array)
                         {
-                            KeywordShapes.CheckNames(property.Value, $"{path}/{property.Name}");
+                            SchemaKeywordValidator.ValidateNames(property.Value, $"{path}/{property.Name}");
                         }
                         else
                         {
@@ -165,7 +165,7 @@ public sealed class JsonSchema
                     Compile(keyword.Value, path);
                     break;
                 default:
-                    KeywordShapes.Check(keyword, path);
+                    SchemaKeywordValidator.Validate(keyword, path);
                     break;
             }
         }
@@ -192,9 +192,9 @@ public sealed class JsonSchema
             return;
         }
 
-        if (TargetOf(reference) is not { } target)
+        if (ResolveReference(reference) is not { } target)
         {
-            _open.Add($"Cannot resolve '$ref' to '{reference}'. Only references within the schema are supported. Move the definition under $defs.");
+            _unenforced.Add($"Cannot resolve '$ref' to '{reference}'. Only references within the schema are supported. Move the definition under $defs.");
             return;
         }
 
@@ -203,7 +203,7 @@ public sealed class JsonSchema
     }
 
     // A nested $id changes how references resolve, which is not supported.
-    private JsonElement? TargetOf(string reference)
+    private JsonElement? ResolveReference(string reference)
     {
         if (_hasScopes || !reference.StartsWith('#'))
         {
@@ -247,17 +247,17 @@ public sealed class JsonSchema
 
         try
         {
-            _patterns[pattern] = LinearOrTimed(pattern);
+            _patterns[pattern] = CreateSafeRegex(pattern);
         }
         catch (ArgumentException e)
         {
             _patterns[pattern] = null;
-            _open.Add($"The pattern '{pattern}' is not a valid .NET regular expression: {e.Message}");
+            _unenforced.Add($"The pattern '{pattern}' is not a valid .NET regular expression: {e.Message}");
         }
     }
 
     // The linear-time engine does not support lookarounds or backreferences. Patterns that use them fall back to backtracking with a short timeout.
-    private static Regex LinearOrTimed(string pattern)
+    private static Regex CreateSafeRegex(string pattern)
     {
         try
         {
@@ -269,9 +269,9 @@ public sealed class JsonSchema
         }
     }
 
-    private static string Text(JsonElement value, string path) =>
+    private static string RequireString(JsonElement value, string path) =>
         value.ValueKind == JsonValueKind.String ? value.GetString()! : throw new FormatException($"'{path}' must be a string.");
 
-    private static JsonElement.ObjectEnumerator Members(JsonElement value, string path) =>
+    private static JsonElement.ObjectEnumerator RequireObject(JsonElement value, string path) =>
         value.ValueKind == JsonValueKind.Object ? value.EnumerateObject() : throw new FormatException($"'{path}' must be an object.");
 }

@@ -20,24 +20,24 @@ internal static class QueryParameters
         var parameters = new JsonObject();
         foreach (var (name, values) in query)
         {
-            var wanted = schema is null ? [] : Members(schema, schema.Root, name, 0).ToList();
-            var types = TypesOf(schema, wanted);
+            var propertySchemas = schema is null ? [] : GetPropertySchemas(schema, schema.Root, name, 0).ToList();
+            var types = CollectTypes(schema, propertySchemas);
             parameters[name] =
                 types.Contains("array") && !(types.Contains("string") && values.Count == 1)
-                    ? new JsonArray([.. values.Select(value => Read(value, TypesOf(schema, wanted.SelectMany(w => Items(schema!, w, 0)))))])
-                    : Read(values.Count > 0 ? values[^1] : "", types);
+                    ? new JsonArray([.. values.Select(value => ConvertValue(value, CollectTypes(schema, propertySchemas.SelectMany(w => GetItemSchemas(schema!, w, 0)))))])
+                    : ConvertValue(values.Count > 0 ? values[^1] : "", types);
         }
 
         return parameters.ToJsonString();
     }
 
-    private static JsonNode Read(string text, HashSet<string> types) =>
+    private static JsonNode ConvertValue(string text, HashSet<string> types) =>
         types.Contains("string") ? text
         : types.Contains("boolean") && text is "true" or "false" ? text == "true"
-        : (types.Contains("number") || types.Contains("integer")) && NumberOf(text) is { } number ? number
+        : (types.Contains("number") || types.Contains("integer")) && ParseNumber(text) is { } number ? number
         : text;
 
-    private static JsonNode? NumberOf(string text)
+    private static JsonNode? ParseNumber(string text)
     {
         try
         {
@@ -49,9 +49,9 @@ internal static class QueryParameters
         }
     }
 
-    private static HashSet<string> TypesOf(JsonSchema? schema, IEnumerable<JsonElement> nodes) => [.. nodes.SelectMany(node => Types(schema!, node, 0))];
+    private static HashSet<string> CollectTypes(JsonSchema? schema, IEnumerable<JsonElement> nodes) => [.. nodes.SelectMany(node => GetTypes(schema!, node, 0))];
 
-    private static IEnumerable<string> Types(JsonSchema schema, JsonElement node, int depth)
+    private static IEnumerable<string> GetTypes(JsonSchema schema, JsonElement node, int depth)
     {
         if (node.ValueKind != JsonValueKind.Object)
         {
@@ -63,11 +63,11 @@ internal static class QueryParameters
             return type.ValueKind == JsonValueKind.Array ? type.EnumerateArray().Select(t => t.GetString()!) : [type.GetString()!];
         }
 
-        var values = (node.TryGetProperty("enum", out var some) ? some.EnumerateArray() : []).Concat(node.TryGetProperty("const", out var one) ? [one] : []);
-        return values.Select(TypeOf).Concat(Parts(schema, node, depth).SelectMany(part => Types(schema, part, depth + 1)));
+        var values = (node.TryGetProperty("enum", out var enumValues) ? enumValues.EnumerateArray() : []).Concat(node.TryGetProperty("const", out var constValue) ? [constValue] : []);
+        return values.Select(GetTypeName).Concat(GetSubschemas(schema, node, depth).SelectMany(part => GetTypes(schema, part, depth + 1)));
     }
 
-    private static string TypeOf(JsonElement value) =>
+    private static string GetTypeName(JsonElement value) =>
         value.ValueKind switch
         {
             JsonValueKind.Number => "number",
@@ -79,29 +79,29 @@ internal static class QueryParameters
         };
 
     /// <summary>Returns the schemas that apply to a property, including those reached through references and combinators.</summary>
-    private static IEnumerable<JsonElement> Members(JsonSchema schema, JsonElement node, string name, int depth)
+    private static IEnumerable<JsonElement> GetPropertySchemas(JsonSchema schema, JsonElement node, string name, int depth)
     {
         if (node.ValueKind != JsonValueKind.Object)
         {
             return [];
         }
 
-        IEnumerable<JsonElement> own = node.TryGetProperty("properties", out var properties) && properties.TryGetProperty(name, out var member) ? [member] : [];
-        return own.Concat(Parts(schema, node, depth).SelectMany(part => Members(schema, part, name, depth + 1)));
+        IEnumerable<JsonElement> direct = node.TryGetProperty("properties", out var properties) && properties.TryGetProperty(name, out var member) ? [member] : [];
+        return direct.Concat(GetSubschemas(schema, node, depth).SelectMany(part => GetPropertySchemas(schema, part, name, depth + 1)));
     }
 
-    private static IEnumerable<JsonElement> Items(JsonSchema schema, JsonElement node, int depth)
+    private static IEnumerable<JsonElement> GetItemSchemas(JsonSchema schema, JsonElement node, int depth)
     {
         if (node.ValueKind != JsonValueKind.Object)
         {
             return [];
         }
 
-        IEnumerable<JsonElement> own = node.TryGetProperty("items", out var items) ? [items] : [];
-        return own.Concat(Parts(schema, node, depth).SelectMany(part => Items(schema, part, depth + 1)));
+        IEnumerable<JsonElement> direct = node.TryGetProperty("items", out var items) ? [items] : [];
+        return direct.Concat(GetSubschemas(schema, node, depth).SelectMany(part => GetItemSchemas(schema, part, depth + 1)));
     }
 
-    private static IEnumerable<JsonElement> Parts(JsonSchema schema, JsonElement node, int depth)
+    private static IEnumerable<JsonElement> GetSubschemas(JsonSchema schema, JsonElement node, int depth)
     {
         if (depth >= MaxDepth)
         {

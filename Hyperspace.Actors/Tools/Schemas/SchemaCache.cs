@@ -17,11 +17,11 @@ internal sealed class SchemaCache
     /// Validates that <paramref name="parameters"/> is a JSON object that matches <paramref name="schema"/>. An empty schema accepts any object. Returns a
     /// refusal, or null if the parameters are valid.
     /// </summary>
-    public Refusal? Check(string schema, string parameters)
+    public Refusal? Validate(string schema, string parameters)
     {
-        if (parameters.Length > ToolLimits.ParameterCharacters)
+        if (parameters.Length > ToolLimits.MaxParametersLength)
         {
-            return new Refusal(ErrorCodes.TooLarge, $"The parameters are {parameters.Length} characters long; the maximum is {ToolLimits.ParameterCharacters}.");
+            return new Refusal(ErrorCodes.TooLarge, $"The parameters are {parameters.Length} characters long; the maximum is {ToolLimits.MaxParametersLength}.");
         }
 
         try
@@ -37,7 +37,7 @@ internal sealed class SchemaCache
                 return null;
             }
 
-            if (Compiled(schema) is not { } compiled)
+            if (GetOrCompile(schema) is not { } compiled)
             {
                 return new Refusal(
                     ErrorCodes.InvalidParams,
@@ -56,11 +56,11 @@ internal sealed class SchemaCache
         }
     }
 
-    /// <summary>Converts a URL's query to a JSON object of parameters for a tool with the given schema. Validate the result with <see cref="Check"/>.</summary>
-    public string Read(string schema, IEnumerable<KeyValuePair<string, IReadOnlyList<string>>> query) =>
-        QueryParameters.ToJson(schema.Length == 0 ? null : Compiled(schema), query);
+    /// <summary>Converts a URL's query to a JSON object of parameters for a tool with the given schema. Validate the result with <see cref="Validate"/>.</summary>
+    public string ConvertQuery(string schema, IEnumerable<KeyValuePair<string, IReadOnlyList<string>>> query) =>
+        QueryParameters.ToJson(schema.Length == 0 ? null : GetOrCompile(schema), query);
 
-    private JsonSchema? Compiled(string schema)
+    private JsonSchema? GetOrCompile(string schema)
     {
         // Key long schemas from other peers by hash, so that a key never uses more memory than its compiled schema.
         var key = schema.Length <= 128 ? schema : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(schema)));

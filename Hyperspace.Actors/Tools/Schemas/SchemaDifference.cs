@@ -7,35 +7,35 @@ namespace Hyperspace.Actors.Tools.Schemas;
 /// <summary>Describes the differences between two strings or schemas for a person who must approve the change.</summary>
 internal static class SchemaDifference
 {
-    private const int MaxText = 120;
-    private const int Context = 20;
+    private const int MaxExcerptLength = 120;
+    private const int ContextLength = 20;
 
     /// <summary>Returns each difference between two schemas as <c>/pointer: before → after</c>. Long values are truncated.</summary>
-    public static IEnumerable<string> Between(string before, string after) => Between(CanonicalSchema.Of(before), CanonicalSchema.Of(after), "");
+    public static IEnumerable<string> Compare(string before, string after) => Compare(CanonicalSchema.Canonicalize(before), CanonicalSchema.Canonicalize(after), "");
 
     /// <summary>
     /// Formats excerpts of two strings, starting shortly before their first difference. Long excerpts are truncated, and invisible characters are escaped as
     /// code points.
     /// </summary>
-    public static string Change(string? before, string? after)
+    public static string FormatChange(string? before, string? after)
     {
-        var from = Math.Max(0, (before ?? "").AsSpan().CommonPrefixLength(after) - Context);
-        return $"{Show(before, from)} → {Show(after, from)}";
+        var from = Math.Max(0, (before ?? "").AsSpan().CommonPrefixLength(after) - ContextLength);
+        return $"{FormatExcerpt(before, from)} → {FormatExcerpt(after, from)}";
     }
 
-    private static IEnumerable<string> Between(JsonNode? before, JsonNode? after, string path)
+    private static IEnumerable<string> Compare(JsonNode? before, JsonNode? after, string path)
     {
         if (JsonNode.DeepEquals(before, after))
         {
             return [];
         }
 
-        return before is JsonObject old && after is JsonObject now
-            ? old.Select(m => m.Key).Union(now.Select(m => m.Key)).SelectMany(name => Between(old[name], now[name], $"{path}/{Show(name, 0)}"))
-            : [$"{path}: {Change(before?.ToJsonString(), after?.ToJsonString())}"];
+        return before is JsonObject old && after is JsonObject updated
+            ? old.Select(m => m.Key).Union(updated.Select(m => m.Key)).SelectMany(name => Compare(old[name], updated[name], $"{path}/{FormatExcerpt(name, 0)}"))
+            : [$"{path}: {FormatChange(before?.ToJsonString(), after?.ToJsonString())}"];
     }
 
-    private static string Show(string? text, int from)
+    private static string FormatExcerpt(string? text, int from)
     {
         if (text is null)
         {
@@ -43,11 +43,11 @@ internal static class SchemaDifference
         }
 
         var rest = text[Math.Min(from, text.Length)..];
-        var shown = string.Concat(rest[..Math.Min(rest.Length, MaxText)].EnumerateRunes().Select(Visible));
-        return $"{(from > 0 ? "…" : "")}{shown}{(rest.Length > MaxText ? "…" : "")}";
+        var shown = string.Concat(rest[..Math.Min(rest.Length, MaxExcerptLength)].EnumerateRunes().Select(EscapeInvisible));
+        return $"{(from > 0 ? "…" : "")}{shown}{(rest.Length > MaxExcerptLength ? "…" : "")}";
     }
 
-    private static string Visible(Rune rune) =>
+    private static string EscapeInvisible(Rune rune) =>
         Rune.GetUnicodeCategory(rune) switch
         {
             UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.PrivateUse or UnicodeCategory.OtherNotAssigned => $"\\u{{{rune.Value:x}}}",

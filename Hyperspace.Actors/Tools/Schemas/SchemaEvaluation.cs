@@ -12,13 +12,13 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
     private const int MaxSteps = 100_000;
     private int _steps;
     private int _depth;
-    private int _open;
+    private int _indeterminateCount;
 
-    private enum Fit
+    private enum SubschemaResult
     {
-        No,
-        Open,
-        Yes,
+        Invalid,
+        Indeterminate,
+        Valid,
     }
 
     public IReadOnlyList<SchemaError> Run(JsonElement root, JsonElement value)
@@ -28,13 +28,13 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
         return errors;
     }
 
-    private Fit FitOf(JsonElement node, JsonElement value, string path)
+    private SubschemaResult Evaluate(JsonElement node, JsonElement value, string path)
     {
-        var (errors, open) = (new List<SchemaError>(), _open);
+        var (errors, indeterminateBefore) = (new List<SchemaError>(), _indeterminateCount);
         Check(node, value, path, errors);
-        return errors.Count > 0 ? Fit.No
-            : _open > open ? Fit.Open
-            : Fit.Yes;
+        return errors.Count > 0 ? SubschemaResult.Invalid
+            : _indeterminateCount > indeterminateBefore ? SubschemaResult.Indeterminate
+            : SubschemaResult.Valid;
     }
 
     private void Check(JsonElement node, JsonElement value, string path, List<SchemaError> errors)
@@ -96,21 +96,21 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
                 Check(target, value, path, errors);
                 break;
             case "$ref":
-                _open++;
+                _indeterminateCount++;
                 break;
             case "type":
                 var allowed = rule.ValueKind == JsonValueKind.String ? [rule.GetString()] : rule.EnumerateArray().Select(t => t.GetString()).ToArray();
                 if (!allowed.Any(t => IsOfType(value, t)))
                 {
-                    errors.Add(new SchemaError(path, $"must be {string.Join(" or ", allowed)}, not {NameOf(value)}"));
+                    errors.Add(new SchemaError(path, $"must be {string.Join(" or ", allowed)}, not {GetTypeName(value)}"));
                 }
 
                 break;
             case "const" when !JsonElement.DeepEquals(rule, value):
-                errors.Add(new SchemaError(path, $"must be {Cut(rule.GetRawText())}"));
+                errors.Add(new SchemaError(path, $"must be {Truncate(rule.GetRawText())}"));
                 break;
             case "enum" when !rule.EnumerateArray().Any(e => JsonElement.DeepEquals(e, value)):
-                errors.Add(new SchemaError(path, $"must be one of {Cut(rule.GetRawText())}"));
+                errors.Add(new SchemaError(path, $"must be one of {Truncate(rule.GetRawText())}"));
                 break;
             case "allOf":
                 foreach (var part in rule.EnumerateArray())
@@ -123,19 +123,19 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
                 CheckAnyOf(rule, value, path, errors);
                 break;
             case "oneOf":
-                var fits = rule.EnumerateArray().Select(part => FitOf(part, value, path)).ToList();
-                var matches = fits.Count(f => f == Fit.Yes);
-                if (matches > 1 || (matches == 0 && !fits.Contains(Fit.Open)))
+                var results = rule.EnumerateArray().Select(part => Evaluate(part, value, path)).ToList();
+                var matches = results.Count(f => f == SubschemaResult.Valid);
+                if (matches > 1 || (matches == 0 && !results.Contains(SubschemaResult.Indeterminate)))
                 {
                     errors.Add(new SchemaError(path, $"must match exactly one of {rule.GetArrayLength()} schemas, but matches {matches}"));
                 }
 
                 break;
-            case "not" when FitOf(rule, value, path) == Fit.Yes:
+            case "not" when Evaluate(rule, value, path) == SubschemaResult.Valid:
                 errors.Add(new SchemaError(path, "must not match the schema in 'not'"));
                 break;
             case "if":
-                if (FitOf(rule, value, path) is not Fit.Open and var fit && node.TryGetProperty(fit == Fit.Yes ? "then" : "else", out var branch))
+                if (Evaluate(rule, value, path) is not SubschemaResult.Indeterminate and var condition && node.TryGetProperty(condition == SubschemaResult.Valid ? "then" : "else", out var branch))
                 {
                     Check(branch, value, path, errors);
                 }
@@ -152,14 +152,14 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
         List<SchemaError>? closest = null;
         foreach (var part in rule.EnumerateArray())
         {
-            var own = new List<SchemaError>();
-            Check(part, value, path, own);
-            if (own.Count == 0)
+            var branchErrors = new List<SchemaError>();
+            Check(part, value, path, branchErrors);
+            if (branchErrors.Count == 0)
             {
                 return;
             }
 
-            closest = closest is null || own.Count < closest.Count ? own : closest;
+            closest = closest is null || branchErrors.Count < closest.Count ? branchErrors : closest;
         }
 
         errors.Add(new SchemaError(path, $"matches none of {rule.GetArrayLength()} alternatives{(closest is null ? "" : $" (closest: {closest[0]})")}"));
@@ -170,16 +170,16 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
         var rule = keyword.Value;
         switch (keyword.Name)
         {
-            case "minLength" when value.EnumerateRunes().Count() < Limit(rule):
+            case "minLength" when value.EnumerateRunes().Count() < GetLimit(rule):
                 errors.Add(new SchemaError(path, $"must have at least {rule} characters"));
                 break;
-            case "maxLength" when value.Length > Limit(rule) && value.EnumerateRunes().Count() > Limit(rule):
+            case "maxLength" when value.Length > GetLimit(rule) && value.EnumerateRunes().Count() > GetLimit(rule):
                 errors.Add(new SchemaError(path, $"must have at most {rule} characters"));
                 break;
             case "pattern" when IsMatch(rule.GetString()!, value) == false:
-                errors.Add(new SchemaError(path, $"does not match the pattern {Cut(rule.GetString()!)}"));
+                errors.Add(new SchemaError(path, $"does not match the pattern {Truncate(rule.GetString()!)}"));
                 break;
-            case "format" when rule.ValueKind == JsonValueKind.String && !Formats.Fits(rule.GetString()!, value):
+            case "format" when rule.ValueKind == JsonValueKind.String && !SchemaFormats.IsValid(rule.GetString()!, value):
                 errors.Add(new SchemaError(path, $"is not a valid {rule.GetString()}"));
                 break;
             default:
@@ -225,13 +225,13 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
             "array" => value.ValueKind == JsonValueKind.Array,
             "string" => value.ValueKind == JsonValueKind.String,
             "number" => value.ValueKind == JsonValueKind.Number,
-            "integer" => value.ValueKind == JsonValueKind.Number && IsWhole(value),
+            "integer" => value.ValueKind == JsonValueKind.Number && IsInteger(value),
             "boolean" => value.ValueKind is JsonValueKind.True or JsonValueKind.False,
             "null" => value.ValueKind == JsonValueKind.Null,
             _ => false,
         };
 
-    private static string NameOf(JsonElement value) =>
+    private static string GetTypeName(JsonElement value) =>
         value.ValueKind switch
         {
             JsonValueKind.True or JsonValueKind.False => "boolean",
@@ -253,7 +253,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
             // Treat a timeout as indeterminate, like an unsupported pattern.
         }
 
-        _open++;
+        _indeterminateCount++;
         return null;
     }
 
@@ -267,7 +267,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
         return a.TryGetDecimal(out var x) && b.TryGetDecimal(out var y) ? x.CompareTo(y) : a.GetDouble().CompareTo(b.GetDouble());
     }
 
-    private static bool IsWhole(JsonElement value) =>
+    private static bool IsInteger(JsonElement value) =>
         value.TryGetDecimal(out var number) ? number == decimal.Truncate(number) : value.GetDouble() is var d && Math.Floor(d) == d;
 
     private static bool IsMultiple(JsonElement value, JsonElement rule) =>
@@ -275,7 +275,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
             ? x % y == 0
             : Math.Abs(Math.IEEERemainder(value.GetDouble(), rule.GetDouble())) < 1e-9;
 
-    private static long Limit(JsonElement rule) => rule.ValueKind == JsonValueKind.Number && rule.TryGetDouble(out var limit) ? (long)limit : 0;
+    private static long GetLimit(JsonElement rule) => rule.ValueKind == JsonValueKind.Number && rule.TryGetDouble(out var limit) ? (long)limit : 0;
 
-    private static string Cut(string text) => text.Length <= 200 ? text : text[..200] + "…";
+    private static string Truncate(string text) => text.Length <= 200 ? text : text[..200] + "…";
 }

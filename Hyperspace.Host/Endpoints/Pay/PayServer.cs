@@ -148,7 +148,7 @@ internal sealed class PayServer : IAsyncDisposable
             if (await ReadAsync(context, tool, timeout.Token) is { } request)
             {
                 var response = await sales.ServeAsync(request, timeout.Token);
-                using var inFlight = response.Underway;
+                using var inFlight = response.ResponseLease;
                 if (response.Stream is not null)
                 {
                     timeout.CancelAfter(PayLimits.StreamTimeout);

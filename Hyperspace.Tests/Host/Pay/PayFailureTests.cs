@@ -27,7 +27,7 @@ public sealed class PayFailureTests : IAsyncLifetime
     [InlineData(ErrorCodes.Timeout, HttpStatusCode.GatewayTimeout)]
     public async Task Failed_call_is_not_charged_over_MPP_or_x402(string code, HttpStatusCode status)
     {
-        _shop.Echo.Result = ToolRun.Failure(code, "no", "what it said");
+        _shop.Echo.Result = ToolRunResult.Failure(code, "no", "what it said");
         using var unpaid = await _shop.PostAsync();
         foreach (var (mpp, x402) in ((string?, string?)[])[(_payer.Mpp(unpaid.Challenge()), null), (null, _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow))])
         {
@@ -67,7 +67,7 @@ public sealed class PayFailureTests : IAsyncLifetime
     [Fact]
     public async Task Idempotency_key_of_a_failed_call_can_be_reused_with_a_new_payment()
     {
-        _shop.Echo.Result = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
+        _shop.Echo.Result = ToolRunResult.Failure(ErrorCodes.ToolFailed, "no");
         using var unpaid = await _shop.PostAsync();
         var credential = _payer.Mpp(unpaid.Challenge());
         using var failed = await _shop.PostAsync(mpp: credential, key: "k");
@@ -90,7 +90,7 @@ public sealed class PayFailureTests : IAsyncLifetime
     [Fact]
     public async Task Failed_calls_over_the_refund_limit_are_charged()
     {
-        _shop.Echo.Result = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
+        _shop.Echo.Result = ToolRunResult.Failure(ErrorCodes.ToolFailed, "no");
         var statuses = new List<HttpStatusCode>();
         var last = "";
         for (var n = 0; n <= ChannelLimits.RefundsPerWindow; n++)
@@ -110,7 +110,7 @@ public sealed class PayFailureTests : IAsyncLifetime
     public async Task Failed_call_is_charged_when_refunds_are_disabled()
     {
         await using var strict = await PayShop.StartAsync(refunds: false);
-        strict.Echo.Result = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
+        strict.Echo.Result = ToolRunResult.Failure(ErrorCodes.ToolFailed, "no");
         using var unpaid = await strict.PostAsync();
         using var response = await strict.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);

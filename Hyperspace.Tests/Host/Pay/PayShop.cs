@@ -129,9 +129,9 @@ internal sealed class PayShop : IAsyncDisposable
             ),
             Local = [Tool("local", 1000)],
         };
-        var outcomes = new OutcomeCache(PaidOutcomes.For(_engine.System));
-        var calls = new ToolCalls(
-            new Provider(null!, options, null!, TimeProvider.System),
+        var outcomes = new ToolResultCache(PaidOutcomes.For(_engine.System));
+        var calls = new InboundToolCalls(
+            new ProviderServices(null!, options, null!, TimeProvider.System),
             catalog,
             _ => { },
             new CallLog(NullLogger.Instance, TimeProvider.System)
@@ -139,7 +139,7 @@ internal sealed class PayShop : IAsyncDisposable
         var registry = (IReadOnlyActorRegistry)_engine.Services.GetService(typeof(IReadOnlyActorRegistry))!;
         var key = ChallengeKey.LoadOrCreate(options.DataDirectory);
         _sales = new ToolSales();
-        _sales.Open(
+        _sales.SetSeller(
             new ToolSeller(
                 calls,
                 catalog,
@@ -153,7 +153,7 @@ internal sealed class PayShop : IAsyncDisposable
                 new PayerBalanceCache(Chain, TimeProvider.System),
                 registry,
                 outcomes,
-                new PaidRuns(outcomes, TimeProvider.System, _ => { }),
+                new InFlightToolRuns(outcomes, TimeProvider.System, _ => { }),
                 new ResponseBudget(),
                 TimeProvider.System
             )
@@ -190,7 +190,7 @@ internal sealed class EchoRunner : IToolRunner
     public Refusal? PrepareRefusal { get; set; }
 
     /// <summary>The result of each run, or null to return the run number and the parameters.</summary>
-    public ToolRun? Result { get; set; }
+    public ToolRunResult? Result { get; set; }
 
     /// <summary>The exception that each run throws, or null if runs do not throw.</summary>
     public Exception? ExceptionToThrow { get; set; }
@@ -202,14 +202,14 @@ internal sealed class EchoRunner : IToolRunner
         return gate;
     }
 
-    public Refusal? Accept(string configuration) => null;
+    public Refusal? Validate(string configuration) => null;
 
     public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) => new(PrepareRefusal);
 
-    public async Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
     {
         var run = Interlocked.Increment(ref _runs);
         await Gate.Task.WaitAsync(cancellationToken);
-        return ExceptionToThrow is not null ? throw ExceptionToThrow : Result ?? ToolRun.Success($"run {run}", parameters);
+        return ExceptionToThrow is not null ? throw ExceptionToThrow : Result ?? ToolRunResult.Success($"run {run}", parameters);
     }
 }

@@ -51,7 +51,7 @@ public sealed class StreamCostTests : LongTimeoutTestKit
             State = new ToolRegistryState(ToolRegistryState.Empty.Tools.Add("tell", Tool), ToolRegistryState.Empty.Servers),
         };
         var services = new PeerServices(ChannelPair.Payee, new PeerOptions { DataDirectory = "" }, null!, null!, null!, null!, TimeProvider.System, null!);
-        var calls = new ToolCalls(services, catalog, _ => { }, new CallLog(NullLogger.Instance, TimeProvider.System));
+        var calls = new InboundToolCalls(services, catalog, _ => { }, new CallLog(NullLogger.Instance, TimeProvider.System));
         var request = new ToolStreamRequest
         {
             RequestId = "s",

@@ -18,12 +18,12 @@ public class StreamReceiptsTests
     public void Receipt_with_the_highest_amount_is_retained_in_any_order()
     {
         var receipts = Receipts();
-        Assert.Null(receipts.Best);
-        receipts.Offer(ByteString.Empty);
-        Assert.Null(receipts.Best);
-        receipts.Offer(Sealed(Payee, Payer, "req", 20));
-        receipts.Offer(Sealed(Payee, Payer, "req", 50));
-        receipts.Offer(Sealed(Payee, Payer, "req", 30));
+        Assert.Null(receipts.Highest);
+        receipts.Add(ByteString.Empty);
+        Assert.Null(receipts.Highest);
+        receipts.Add(Sealed(Payee, Payer, "req", 20));
+        receipts.Add(Sealed(Payee, Payer, "req", 50));
+        receipts.Add(Sealed(Payee, Payer, "req", 30));
         Assert.Equal(50UL, BestAmount(receipts));
     }
 
@@ -31,21 +31,21 @@ public class StreamReceiptsTests
     public void Invalid_receipt_or_receipt_for_another_stream_is_ignored()
     {
         var receipts = Receipts();
-        receipts.Offer(Sealed(Payee, Payer, "req", 10));
-        receipts.Offer(Sealed(RatingsTests.CreateIdentity(3), Payer, "req", 20));
-        receipts.Offer(Sealed(Payee, RatingsTests.CreateIdentity(3), "req", 20));
-        receipts.Offer(Sealed(Payee, Payer, "another", 20));
-        receipts.Offer(Sealed(Payee, Payer, "req", 101));
-        receipts.Offer(Sealed(Payee, Payer, "req", 20, "EUR"));
-        receipts.Offer(Sealed(Payee, Payer, "req", 20, at: Now.AddDays(-89)));
-        receipts.Offer(Sealed(Payee, Payer, "req", 20, at: Now.AddSeconds(299)));
-        receipts.Offer(ByteString.CopyFromUtf8("no receipt"));
+        receipts.Add(Sealed(Payee, Payer, "req", 10));
+        receipts.Add(Sealed(RatingsTests.CreateIdentity(3), Payer, "req", 20));
+        receipts.Add(Sealed(Payee, RatingsTests.CreateIdentity(3), "req", 20));
+        receipts.Add(Sealed(Payee, Payer, "another", 20));
+        receipts.Add(Sealed(Payee, Payer, "req", 101));
+        receipts.Add(Sealed(Payee, Payer, "req", 20, "EUR"));
+        receipts.Add(Sealed(Payee, Payer, "req", 20, at: Now.AddDays(-89)));
+        receipts.Add(Sealed(Payee, Payer, "req", 20, at: Now.AddSeconds(299)));
+        receipts.Add(ByteString.CopyFromUtf8("no receipt"));
         Assert.Equal(10UL, BestAmount(receipts));
     }
 
     private static StreamReceipts Receipts() => new(Payee.PeerId, new(Payer.PeerId.ToString()), "req", Amount.MicroUsdc(100), new FakeTimeProvider(Now));
 
-    private static ulong BestAmount(StreamReceipts receipts) => Ratings.ReadReceipt(receipts.Best, out _)!.Content.AmountMicro;
+    private static ulong BestAmount(StreamReceipts receipts) => Ratings.ReadReceipt(receipts.Highest, out _)!.Content.AmountMicro;
 
     private static ByteString Sealed(
         PeerIdentity payee,

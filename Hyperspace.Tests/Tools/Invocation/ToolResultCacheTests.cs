@@ -12,12 +12,12 @@ public class ToolResultCacheTests
     [Fact]
     public void Large_results_do_not_evict_small_ones_and_free_results_do_not_evict_paid_ones()
     {
-        var cache = new OutcomeCache(capacity: 100, maxBytes: Large, maxLargeBytes: 4 * Large);
-        cache.Keep(new("p", "small"), "f", Outcome(10), isPaid: false);
+        var cache = new ToolResultCache(capacity: 100, maxBytes: Large, maxLargeBytes: 4 * Large);
+        cache.Add(new("p", "small"), "f", Outcome(10), isPaid: false);
         for (var i = 0; i < 10; i++)
         {
-            cache.Keep(new("p", $"paid {i}"), "f", Outcome(Large), isPaid: true);
-            cache.Keep(new("p", $"free {i}"), "f", Outcome(Large), isPaid: false);
+            cache.Add(new("p", $"paid {i}"), "f", Outcome(Large), isPaid: true);
+            cache.Add(new("p", $"free {i}"), "f", Outcome(Large), isPaid: false);
         }
 
         Assert.NotNull(cache.Find(new("p", "small"), "f").Outcome);
@@ -30,13 +30,13 @@ public class ToolResultCacheTests
     public void Caller_with_unread_large_responses_is_limited_without_blocking_other_callers()
     {
         var budget = new ResponseBudget(maxBytes: 5 * Large, maxBytesPerCaller: 2 * Large);
-        Assert.Null(budget.Count("a", 100));
-        var first = budget.Count("a", Large)!;
+        Assert.Null(budget.Track("a", 100));
+        var first = budget.Track("a", Large)!;
         Assert.False(budget.IsFullFor("a"));
-        var second = budget.Count("a", Large)!;
+        var second = budget.Track("a", Large)!;
         Assert.True(budget.IsFullFor("a"));
         Assert.False(budget.IsFullFor("b"));
-        using var others = budget.Count("b", 3 * Large);
+        using var others = budget.Track("b", 3 * Large);
         Assert.True(budget.IsFullFor("c"));
         first.Dispose();
         first.Dispose();

@@ -23,7 +23,7 @@ internal sealed class StandbyProcess(StandbyLink link, TimeProvider time)
     /// <param name="call">The call to run.</param>
     /// <param name="cancellationToken">Cancels the call, including on the follower.</param>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
-    public async Task<ToolRun?> RunAsync(string server, StandbyCall call, CancellationToken cancellationToken)
+    public async Task<ToolRunResult?> RunAsync(string server, StandbyCall call, CancellationToken cancellationToken)
     {
         var frame = new StandbyFrame { Call = Interlocked.Increment(ref _last), Run = call };
         if (!StandbyLink.Fits(frame))
@@ -45,13 +45,13 @@ internal sealed class StandbyProcess(StandbyLink link, TimeProvider time)
             switch (await answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false))
             {
                 case null:
-                    return ToolRun.Failure(
+                    return ToolRunResult.Failure(
                         ErrorCodes.BridgeFailed,
                         "The process that ran the MCP tool has exited, so it is unknown whether the tool completed."
                     );
                 case { PartCase: StandbyFrame.PartOneofCase.Outcome } done:
                     _refusals.TryRemove(server, out _);
-                    return ToolRun.Of(done.Outcome);
+                    return ToolRunResult.FromOutcome(done.Outcome);
                 default:
                     _refusals[server] = time.GetTimestamp();
                     return null;

@@ -6,8 +6,8 @@ namespace Hyperspace.Actors.Tools.Runners.Review;
 internal sealed record PullRequest(Uri Repository, int Number)
 {
     /// <summary>The URL of the diff. Hosts other than GitHub and GitLab are assumed to run Gitea or Forgejo.</summary>
-    public Uri Diff =>
-        At(
+    public Uri DiffUrl =>
+        BuildUrl(
             IsGitHub ? $"/pull/{Number}.diff"
             : IsGitLab ? $"/-/merge_requests/{Number}.diff"
             : $"/pulls/{Number}.diff"
@@ -18,7 +18,7 @@ internal sealed record PullRequest(Uri Repository, int Number)
     private bool IsGitLab => Repository.Host.Contains("gitlab", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Creates a pull request from a repository URL, with or without a scheme. Returns null if the URL is not a repository URL.</summary>
-    public static PullRequest? Of(string repository, int number)
+    public static PullRequest? Create(string repository, int number)
     {
         var address = repository.Contains("://", StringComparison.Ordinal) ? repository : $"https://{repository}";
         return
@@ -30,13 +30,13 @@ internal sealed record PullRequest(Uri Repository, int Number)
     }
 
     /// <summary>Returns the URL of a file at the head of the pull request, or null if the host has no known URL for raw files.</summary>
-    public Uri? FileAt(string path)
+    public Uri? GetFileUrl(string path)
     {
         var escaped = string.Join('/', path.Split('/').Select(Uri.EscapeDataString));
-        return IsGitHub ? At($"/raw/refs/pull/{Number}/head/{escaped}")
-            : IsGitLab ? At($"/-/raw/refs/merge-requests/{Number}/head/{escaped}")
+        return IsGitHub ? BuildUrl($"/raw/refs/pull/{Number}/head/{escaped}")
+            : IsGitLab ? BuildUrl($"/-/raw/refs/merge-requests/{Number}/head/{escaped}")
             : null;
     }
 
-    private Uri At(string path) => new(Repository + path);
+    private Uri BuildUrl(string path) => new(Repository + path);
 }

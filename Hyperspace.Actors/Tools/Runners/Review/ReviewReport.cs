@@ -17,17 +17,17 @@ internal static class ReviewReport
     private const int MaxFindings = 200;
 
     // Shorter input is scored as if it had this many lines, so that one finding in a short file does not dominate.
-    private const int FewLines = 100;
+    private const int MinLinesForScore = 100;
 
     /// <summary>Creates the review result: the findings on the reviewed lines, most severe first, and a score.</summary>
-    public static ToolRun Of(IReadOnlyList<LinterReview> reviews, IReadOnlyList<string> skipped)
+    public static ToolRunResult Create(IReadOnlyList<LinterReview> reviews, IReadOnlyList<string> skipped)
     {
         var findings = (
             from review in reviews
             from finding in review.Findings
-            let file = review.Files[finding.File]
+            let file = review.Files[finding.FileIndex]
             where file.Lines?.Contains(finding.Line) ?? true
-            orderby WeightOf(finding.Severity) descending, file.Name, finding.Line
+            orderby GetWeight(finding.Severity) descending, file.Name, finding.Line
             select new
             {
                 file = file.Name,
@@ -38,7 +38,7 @@ internal static class ReviewReport
             }
         ).ToList();
         var files = reviews.SelectMany(review => review.Files).ToList();
-        var score = Score(findings.Sum(finding => WeightOf(finding.severity)), files.Sum(file => file.Lines?.Count ?? file.Text.Count(c => c == '\n')));
+        var score = ComputeScore(findings.Sum(finding => GetWeight(finding.severity)), files.Sum(file => file.Lines?.Count ?? file.Text.Count(c => c == '\n')));
         var text = new StringBuilder();
         text.Append(
             CultureInfo.InvariantCulture,
@@ -50,7 +50,7 @@ internal static class ReviewReport
         }
 
         text.Append(skipped.Count > 0 ? $"Not reviewed: {string.Join(", ", skipped.Take(MaxFindings))}\n" : "");
-        var more = findings.Count > MaxFindings ? $"{findings.Count - MaxFindings} more findings were omitted. Review fewer files at a time." : null;
+        var truncationNote = findings.Count > MaxFindings ? $"{findings.Count - MaxFindings} more findings were omitted. Review fewer files at a time." : null;
         var structured = new
         {
             score,
@@ -58,13 +58,13 @@ internal static class ReviewReport
             reviewed = files.Select(file => file.Name),
             skipped,
         };
-        return ToolRun.Success(text.ToString(), JsonSerializer.Serialize(structured)) with { LeftOut = more };
+        return ToolRunResult.Success(text.ToString(), JsonSerializer.Serialize(structured)) with { TruncationNote = truncationNote };
     }
 
     /// <summary>Computes the review score, which is 1 for no findings and 0.5 for one error per 100 lines.</summary>
-    private static double Score(double weight, int lines) => Math.Round(1 / (1 + (weight * 100 / Math.Max(FewLines, lines))), 2);
+    private static double ComputeScore(double weight, int lines) => Math.Round(1 / (1 + (weight * 100 / Math.Max(MinLinesForScore, lines))), 2);
 
-    private static double WeightOf(string severity) =>
+    private static double GetWeight(string severity) =>
         severity switch
         {
             "error" => 1,

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Tools.Runners.Review;
 internal sealed record ChangedFile(string Path, bool IsNew, IReadOnlyDictionary<int, string> Added)
 {
     /// <summary>Returns whether the given file content has all added lines at their expected positions.</summary>
-    public bool IsIn(string text)
+    public bool IsAppliedTo(string text)
     {
         var lines = text.Split('\n');
         return Added.All(line => line.Key >= 1 && line.Key <= lines.Length && lines[line.Key - 1].TrimEnd('\r') == line.Value);
@@ -23,16 +23,16 @@ internal static partial class UnifiedDiff
     private const string NoFile = "/dev/null";
 
     /// <summary>Parses a diff and returns the files that have added lines.</summary>
-    public static IReadOnlyList<ChangedFile> Read(string diff)
+    public static IReadOnlyList<ChangedFile> Parse(string diff)
     {
         var files = new List<ChangedFile>();
-        var (before, path, added, line, left, removed) = ("", "", new Dictionary<int, string>(), 0, 0, 0);
+        var (oldPath, path, added, line, remainingNewLines, remainingOldLines) = ("", "", new Dictionary<int, string>(), 0, 0, 0);
         foreach (var raw in diff.Split('\n'))
         {
             var text = raw.TrimEnd('\r');
 
             // A line inside a hunk can look like a header, so use the hunk's line counts to find its end.
-            if (left > 0 || removed > 0)
+            if (remainingNewLines > 0 || remainingOldLines > 0)
             {
                 var kind = text.Length == 0 ? ' ' : text[0];
                 if (kind == '+')
@@ -41,21 +41,21 @@ internal static partial class UnifiedDiff
                 }
 
                 line += kind is '+' or ' ' ? 1 : 0;
-                left -= kind is '+' or ' ' ? 1 : 0;
-                removed -= kind is '-' or ' ' ? 1 : 0;
+                remainingNewLines -= kind is '+' or ' ' ? 1 : 0;
+                remainingOldLines -= kind is '-' or ' ' ? 1 : 0;
             }
             else if (text.StartsWith("--- ", StringComparison.Ordinal))
             {
                 Flush();
-                before = NameIn(text);
+                oldPath = ParseFileName(text);
             }
             else if (text.StartsWith("+++ ", StringComparison.Ordinal))
             {
-                path = NameIn(text);
+                path = ParseFileName(text);
             }
             else if (Hunk().Match(text) is { Success: true } hunk)
             {
-                (removed, line, left) = (NumberOf(hunk.Groups[1]), NumberOf(hunk.Groups[2]), NumberOf(hunk.Groups[3]));
+                (remainingOldLines, line, remainingNewLines) = (ParseNumber(hunk.Groups[1]), ParseNumber(hunk.Groups[2]), ParseNumber(hunk.Groups[3]));
             }
         }
 
@@ -67,7 +67,7 @@ internal static partial class UnifiedDiff
             if (added.Count > 0 && path.Length > 0 && path != NoFile)
             {
                 files.Add(
-                    new ChangedFile(Prefix().IsMatch(path) && (before == NoFile || Prefix().IsMatch(before)) ? path[2..] : path, before == NoFile, added)
+                    new ChangedFile(Prefix().IsMatch(path) && (oldPath == NoFile || Prefix().IsMatch(oldPath)) ? path[2..] : path, oldPath == NoFile, added)
                 );
             }
 
@@ -75,9 +75,9 @@ internal static partial class UnifiedDiff
         }
     }
 
-    private static string NameIn(string header) => header[4..].Split('\t')[0].Trim('"');
+    private static string ParseFileName(string header) => header[4..].Split('\t')[0].Trim('"');
 
-    private static int NumberOf(Group group) =>
+    private static int ParseNumber(Group group) =>
         !group.Success ? 1
         : int.TryParse(group.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
         : 0;

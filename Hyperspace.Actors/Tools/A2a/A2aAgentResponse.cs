@@ -1,0 +1,88 @@
+using System.Text.Json;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Tools.A2a;
+
+/// <summary>An error from a request to an A2A agent.</summary>
+/// <param name="Code">The JSON-RPC error code or HTTP status code, or 0 if there is neither.</param>
+/// <param name="Message">The error message.</param>
+/// <param name="IsReadable">False if the agent's response could not be parsed.</param>
+internal sealed record A2aAgentError(int Code, string Message, bool IsReadable = true)
+{
+    /// <summary>Whether the server or its proxy is temporarily unavailable, so that a retry may succeed.</summary>
+    public bool IsTransient => Code is 408 or 429 or 500 or 502 or 503 or 504;
+
+    /// <summary>Whether the agent does not support the request and therefore did no work. The agent uses another protocol version or does not stream.</summary>
+    public bool IsUnsupported => Code is -32601 or -32004 or -32009 or 404 or 405 or 501;
+}
+
+/// <summary>
+/// A response from an A2A agent: a message, a task, a task update or an error. Supports A2A 1.0 and 0.3 and requires only the fields that it uses.
+/// </summary>
+/// <param name="Body">The message or task. Undefined if the response is an error.</param>
+/// <param name="Error">The error, or null if the request succeeded.</param>
+internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
+{
+    private static readonly string[] Wrappers = ["task", "message", "statusUpdate", "artifactUpdate"];
+
+    /// <summary>Creates an error response.</summary>
+    public static A2aAgentResponse Failed(int code, string message) => new(default, new A2aAgentError(code, message));
+
+    /// <summary>Creates an error response for a body that could not be parsed.</summary>
+    public static A2aAgentResponse Unreadable(string message) => new(default, new A2aAgentError(0, message, IsReadable: false));
+
+    /// <summary>Parses a response body of the JSON-RPC or HTTP+JSON binding.</summary>
+    public static A2aAgentResponse Parse(string text)
+    {
+        if (UntrustedJson.Sanitize(text) is not { } clean)
+        {
+            return Unreadable("The agent's response is not valid JSON.");
+        }
+
+        using var document = StrictJson.Parse(clean);
+        var root = document.RootElement;
+        if (root.ValueKind != JsonValueKind.Object)
+        {
+            // Some agents return only an error string.
+            return root.ValueKind == JsonValueKind.String ? Failed(0, root.GetString()!) : Unreadable("The agent's response is not a JSON object.");
+        }
+
+        if (root.GetPropertyOrDefault("error") is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } error)
+        {
+            var code = error.GetPropertyOrDefault("code") is { ValueKind: JsonValueKind.Number } number && number.TryGetInt32(out var whole) ? whole : 0;
+            return Failed(code, error.GetStringOrNull("message") ?? root.GetStringOrNull("error") ?? "The agent returned no error message.");
+        }
+
+        var body = root.GetPropertyOrDefault("result") is { ValueKind: JsonValueKind.Object } result ? result : root;
+        var inner = Wrappers.Select(w => body.GetPropertyOrDefault(w)).FirstOrDefault(m => m.ValueKind == JsonValueKind.Object);
+        return new A2aAgentResponse((inner.ValueKind == JsonValueKind.Object ? inner : body).Clone(), null);
+    }
+
+    /// <summary>Whether the agent replied with a message instead of a task.</summary>
+    public bool IsMessage => Body.GetStringOrNull("role") is not null || Body.GetPropertyOrDefault("parts").ValueKind == JsonValueKind.Array;
+
+    /// <summary>The task id, or null if the response does not refer to a task.</summary>
+    public string? TaskId => IsMessage ? null : Body.GetStringOrNull("taskId") ?? Body.GetStringOrNull("id");
+
+    /// <summary>The conversation id, or null if the response does not include it.</summary>
+    public string? ContextId => Body.GetStringOrNull("contextId");
+
+    /// <summary>The task state in A2A 0.3 spelling, such as "working" or "input-required". Empty if the response has no state.</summary>
+    public string State
+    {
+        get
+        {
+            var state = Body.GetPropertyOrDefault("status").GetStringOrNull("state") ?? "";
+            return state.Replace("TASK_STATE_", "", StringComparison.Ordinal).Replace('_', '-').ToLowerInvariant();
+        }
+    }
+
+    /// <summary>Whether no further updates will arrive without another message from the client.</summary>
+    public bool IsFinal =>
+        Error is not null || IsMessage || State is "completed" or "failed" or "canceled" or "cancelled" or "rejected" or "input-required" or "auth-required";
+
+    /// <summary>Whether the response is a complete task, message or error, rather than a partial task update.</summary>
+    public bool IsComplete => Error is not null || IsMessage || Body.GetStringOrNull("taskId") is null;
+}

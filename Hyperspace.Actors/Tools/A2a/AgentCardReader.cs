@@ -1,0 +1,193 @@
+using System.Net;
+using System.Text;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tools.A2a;
+
+/// <summary>An agent announcement together with the result of reading its card. The registry decides whether to register the agent.</summary>
+/// <param name="Command">The original announcement.</param>
+/// <param name="Json">The card's JSON, unmodified.</param>
+/// <param name="Profile">The parsed card, or null if the card was rejected.</param>
+/// <param name="IsUntrusted">Whether the agent's address is untrusted because it was chosen by the third party that serves the card.</param>
+/// <param name="Refusal">The reason that the card could not be read, or null on success.</param>
+internal sealed record AgentCardReadResult(ToolCommands.AnnounceAgent Command, string Json, AgentProfile? Profile, bool IsUntrusted, Refusal? Refusal)
+{
+    /// <summary>Returns warnings for the agent's owner after the agent is registered under the given name, or null if there are none.</summary>
+    public string? GetRegistrationNote(string name)
+    {
+        string?[] notes =
+        [
+            Profile!.UnusableReason is { } why
+                ? $"The agent is discoverable but not callable: {why} Announce it again with a card that has "
+                    + $"\"supportedInterfaces\":[{{\"url\":\"https://…\",\"protocolBinding\":\"JSONRPC\",\"protocolVersion\":\"1.0\"}}], or serve its "
+                    + $"tasks with recursive.serve."
+                : null,
+            name != Profile.Name
+                ? $"The agent was registered as '{name}' because this peer already has a tool named '{Profile.Name}'. "
+                    + $"Use tool.unregister to remove either tool."
+                : null,
+            Profile is { UnusableReason: null, RequiresCredentials: true } && Command.Headers.Count == 0
+                ? "The agent's card requires credentials. If calls fail, announce the agent again with headers such as {\"Authorization\":\"Bearer …\"}."
+                : null,
+        ];
+        return string.Join(' ', notes.OfType<string>()) is { Length: > 0 } note ? note : null;
+    }
+}
+
+/// <summary>Reads the agent card of an announcement, either inline or from its URL. Follows no redirects and enforces the maximum card size.</summary>
+/// <param name="http">The HTTP clients for agents.</param>
+internal sealed class AgentCardReader(A2aHttpClients http)
+{
+    private const string WellKnownPath = "/.well-known/agent-card.json";
+    private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(15);
+    private static readonly Dictionary<string, string> NoHeaders = [];
+
+    /// <summary>Reads an announcement's card. The result contains either the card or a refusal.</summary>
+    public async Task<AgentCardReadResult> ReadAsync(ToolCommands.AnnounceAgent command)
+    {
+        if (!Uri.TryCreate(command.Card.Trim(), UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+        {
+            if (!command.Card.TrimStart().StartsWith('{'))
+            {
+                return Refused(
+                    $"Invalid agent card '{Truncation.ToLength(command.Card, 100)}': expected a JSON object or a URL that starts with http:// or https://.",
+                    ErrorCodes.InvalidParams
+                );
+            }
+
+            var (inlineProfile, refusal) =
+                Encoding.UTF8.GetByteCount(command.Card) <= ToolLimits.MaxCardBytes
+                    ? AgentProfile.Parse(command.Card)
+                    : (null, new Refusal(ErrorCodes.TooLarge, $"The agent card exceeds {ToolLimits.MaxCardBytes} bytes."));
+            return new AgentCardReadResult(command, command.Card, inlineProfile, false, refusal);
+        }
+
+        using var timeout = new CancellationTokenSource(FetchTimeout);
+        var (json, isUntrusted, reason) = await FetchAsync(url, command.Headers, timeout.Token).ConfigureAwait(false);
+        return json is null
+            ? Refused($"No agent card was found: {reason}. Pass the card's JSON or its exact URL.")
+            : AgentProfile.Parse(json).Profile switch
+            {
+                { Interface: { } i } when isUntrusted && IsPrivate(new Uri(i.Url)) => Refused(
+                    $"The card from {url.Host} points to {i.Url}, which is not a public address. Pass the card's JSON with the correct address."
+                ),
+                { Interface: { } i } when command.Headers.Count > 0 && !IsSameServer(url, new Uri(i.Url)) => Refused(
+                    $"The card from {url.Authority} points to a different server, {i.Url}, which would receive your headers. "
+                        + $"If that is intended, pass the card's JSON together with the headers.",
+                    ErrorCodes.InvalidParams
+                ),
+                var profile => new AgentCardReadResult(command, json, profile, isUntrusted, null),
+            };
+
+        AgentCardReadResult Refused(string message, string code = ErrorCodes.BridgeFailed) => new(command, "", null, false, new Refusal(code, message));
+    }
+
+    private static bool IsSameServer(Uri card, Uri agent) =>
+        (card.Scheme, card.Authority) == (agent.Scheme, agent.Authority) || (PublicAddresses.IsLoopback(card.Host) && PublicAddresses.IsLoopback(agent.Host));
+
+    // Host names are not resolved until the agent is called.
+    private static bool IsPrivate(Uri url) =>
+        PublicAddresses.IsLoopback(url.Host) || (IPAddress.TryParse(url.Host.Trim('[', ']'), out var ip) && !PublicAddresses.IsPublic(ip));
+
+    /// <summary>
+    /// Fetches an agent card. A URL that ends in .json is fetched directly. For any other URL, tries A2A's well-known path first and then the URL itself.
+    /// </summary>
+    private async Task<(string? Json, bool IsForeign, string Reason)> FetchAsync(
+        Uri url,
+        IReadOnlyDictionary<string, string> headers,
+        CancellationToken cancellationToken
+    )
+    {
+        Uri[] candidates = url.AbsolutePath.EndsWith(".json", StringComparison.OrdinalIgnoreCase)
+            ? [url]
+            : [new Uri(url.GetLeftPart(UriPartial.Path).TrimEnd('/') + WellKnownPath), url];
+        var reasons = new List<string>();
+        foreach (var candidate in candidates)
+        {
+            var at = candidate.GetLeftPart(UriPartial.Path);
+            try
+            {
+                var (json, isUntrusted, reason) = await GetAsync(candidate, headers, cancellationToken).ConfigureAwait(false);
+                if (json is not null)
+                {
+                    return (json, isUntrusted, "");
+                }
+
+                reasons.Add($"{at} {reason}");
+            }
+            catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
+            {
+                reasons.Add($"{at} {(e is OperationCanceledException ? "timed out" : $"could not be read ({e.Message})")}");
+                break;
+            }
+        }
+
+        return (null, false, string.Join(", and ", reasons));
+    }
+
+    private async Task<(string? Json, bool IsForeign, string Reason)> GetAsync(
+        Uri url,
+        IReadOnlyDictionary<string, string> headers,
+        CancellationToken cancellationToken
+    )
+    {
+        // Cards are usually public and may be hosted by a third party, so send credentials only if the server requires them.
+        var (response, isUntrusted) = await SendAsync(url, NoHeaders, cancellationToken).ConfigureAwait(false);
+        if ((int)response.StatusCode is 401 or 403 && headers.Count > 0)
+        {
+            response.Dispose();
+            (response, isUntrusted) = await SendAsync(url, headers, cancellationToken).ConfigureAwait(false);
+        }
+
+        using (response)
+        {
+            if (!response.IsSuccessStatusCode)
+            {
+                var redirect = response.Headers.Location is { } location ? $" with a redirect to {location}" : "";
+                return (null, isUntrusted, $"returned {(int)response.StatusCode} {response.ReasonPhrase}{redirect}");
+            }
+
+            using var body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
+            if (await BoundedReader.ReadAsync(body, ToolLimits.MaxCardBytes, cancellationToken).ConfigureAwait(false) is not { } bytes)
+            {
+                return (null, isUntrusted, $"exceeds {ToolLimits.MaxCardBytes} bytes");
+            }
+
+            var text = Encoding.UTF8.GetString(bytes).TrimStart('\uFEFF');
+            return AgentProfile.Parse(text).Profile is null ? (null, isUntrusted, "is not an agent card") : (text, isUntrusted, "");
+        }
+    }
+
+    /// <summary>Sends a GET request and reports whether the server has a public address. Addresses in a response from a public server are untrusted.</summary>
+    private async Task<(HttpResponseMessage Response, bool IsForeign)> SendAsync(
+        Uri url,
+        IReadOnlyDictionary<string, string> headers,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return (await GetAsync(http.PublicOnly).ConfigureAwait(false), true);
+        }
+        catch (HttpRequestException e) when (e.InnerException is AddressRefusedException)
+        {
+            return (await GetAsync(http.Unrestricted).ConfigureAwait(false), false);
+        }
+
+        async Task<HttpResponseMessage> GetAsync(HttpClient client)
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, url);
+            request.Headers.Accept.ParseAdd("application/json");
+            request.Headers.Add("A2A-Version", "1.0");
+            foreach (var (name, value) in headers)
+            {
+                request.Headers.TryAddWithoutValidation(name, value);
+            }
+
+            return await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
+        }
+    }
+}

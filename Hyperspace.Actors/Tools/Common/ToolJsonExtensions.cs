@@ -1,0 +1,41 @@
+using System.Text.Json;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Tools.Common;
+
+/// <summary>Extension methods that read properties from JSON of unknown shape without throwing.</summary>
+internal static class ToolJsonExtensions
+{
+    /// <summary>
+    /// Validates that a provider configuration is an object with only known properties. Returns a refusal, or null if the configuration is valid.
+    /// </summary>
+    public static Refusal? ValidatePropertyNames(this JsonElement configuration, IReadOnlyCollection<string> known) =>
+        configuration.ValueKind != JsonValueKind.Object ? new Refusal(ErrorCodes.InvalidParams, "The provider must be a JSON object.")
+        : NameSuggestions.Validate(configuration.EnumerateObject().Select(p => p.Name), known, "parameter", "provider.") is { } unknown
+            ? new Refusal(ErrorCodes.InvalidParams, unknown)
+        : null;
+
+    public static string? GetStringOrNull(this JsonElement element, string name) =>
+        element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
+            ? value.GetString()
+            : null;
+
+    /// <summary>Returns a property's value, or an undefined element if the property is missing.</summary>
+    public static JsonElement GetPropertyOrDefault(this JsonElement element, string name) =>
+        element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) ? value : default;
+
+    /// <summary>Returns the items of an array property, or an empty sequence if the property is missing or is not an array.</summary>
+    public static IEnumerable<JsonElement> GetArrayOrEmpty(this JsonElement element, string name) =>
+        element.GetPropertyOrDefault(name) is { ValueKind: JsonValueKind.Array } array ? array.EnumerateArray() : [];
+
+    public static bool GetBooleanOrFalse(this JsonElement element, string name) =>
+        element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.True;
+
+    public static int GetClampedInt32(this JsonElement element, string name, int fallback, int max) =>
+        element.ValueKind == JsonValueKind.Object
+        && element.TryGetProperty(name, out var value)
+        && value.ValueKind == JsonValueKind.Number
+        && value.TryGetInt32(out var number)
+            ? Math.Clamp(number, 1, max)
+            : fallback;
+}

@@ -1,0 +1,92 @@
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Hyperspace.Actors.Tools.A2a;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Tools.Discovery;
+
+/// <summary>
+/// Serves and looks up the A2A cards of local and remote agents. A card is attributed to the peer whose signed capability record contains its hash, regardless
+/// of the card's content.
+/// </summary>
+internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, CapabilityFetcher fetcher, CapabilityStore store)
+{
+    private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Serves <c>capabilities.card</c>.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var request = Parse(call.Payload);
+        await catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
+        yield return new AgentCardReply { Json = catalog.State.Tools.GetValueOrDefault(request.Tool)?.Definition.Card?.Json ?? "" }.ToByteArray();
+    }
+
+    /// <summary>Looks up an agent's card. Returns an <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
+    public async Task<object> FindAsync(ToolId id)
+    {
+        if (ToolValidation.ParseId(id) is not var (provider, name))
+        {
+            return new Refusal(ErrorCodes.ToolNotFound, "Invalid toolId: expected {peerId}/{name}, as returned by tool.discover.");
+        }
+
+        using var limit = new CancellationTokenSource(FetchTimeout, peer.Time);
+        try
+        {
+            var tool =
+                provider == catalog.Self
+                    ? catalog.State.Tools.GetValueOrDefault(name)?.Definition
+                    : (await fetcher.GetAsync(provider, DiscoveryTiers.Dht, limit.Token).ConfigureAwait(false) ?? store.GetAndTouch(provider)?.Record)?.Find(name);
+            if (tool?.Card is not { } card)
+            {
+                return tool is null
+                    ? new Refusal(ErrorCodes.ToolNotFound, $"Tool '{id}' was not found, or its provider is unreachable. Discover the tool again.")
+                    : new Refusal(ErrorCodes.NotFound, $"'{id}' is not an A2A agent, so it has no card.");
+            }
+
+            var fullCard = card.Json is null ? AnnouncedCard.FromJson(await FetchCardAsync(provider, name, limit.Token).ConfigureAwait(false)) : AnnouncedCard.FromJson(card.Json);
+            return fullCard.Sha256 == card.Sha256 && AgentProfile.Parse(fullCard.Json!).Profile is not null
+                ? new AgentCardFound(id, provider.ToString(), fullCard)
+                : new Refusal(
+                    ErrorCodes.BadEnvelope,
+                    $"The card from {provider} is invalid or does not match the signed hash. If the agent was just updated, try again in a minute."
+                );
+        }
+        catch (Exception e) when (e is RpcException or OperationCanceledException)
+        {
+            return new Refusal(ErrorCodes.PeerUnreachable, $"Could not fetch the agent card from the provider of '{id}': {e.Message}");
+        }
+    }
+
+    private static AgentCardRequest Parse(ReadOnlyMemory<byte> payload)
+    {
+        try
+        {
+            return AgentCardRequest.Parser.ParseFrom(payload.Span);
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {nameof(AgentCardRequest)}: {e.Message}", e);
+        }
+    }
+
+    private async Task<string> FetchCardAsync(PeerId provider, string name, CancellationToken cancellationToken)
+    {
+        var request = new AgentCardRequest { Tool = name }.ToByteArray();
+        var reply = await peer.Rpc.CallUnaryAsync(provider, RpcMethods.CapabilitiesCard, request, FetchTimeout, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return AgentCardReply.Parser.ParseFrom(reply.Span).Json;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return "";
+        }
+    }
+}

@@ -1,0 +1,119 @@
+using System.Collections.Concurrent;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <summary>
+/// Deduplicates tool runs by caller and request id, so that one payment never buys two runs. Concurrent calls with the same key share one run, which completes
+/// even if all callers disconnect. This type is thread-safe.
+/// </summary>
+/// <param name="results">The cache that stores the outcomes.</param>
+/// <param name="time">The time provider.</param>
+/// <param name="onUnhandledException">Invoked when a tool throws, which indicates a bug. The call then returns a normal failure.</param>
+/// <param name="capacity">The maximum number of concurrent runs.</param>
+/// <param name="arePaid">Whether the runs are paid. False for free runs that continue only so that a retry can get the result.</param>
+internal sealed class InFlightToolRuns(
+    ToolResultCache results,
+    TimeProvider time,
+    Action<Exception>? onUnhandledException = null,
+    int capacity = ToolLimits.MaxPaidRuns,
+    bool arePaid = true
+)
+{
+    private readonly ConcurrentDictionary<CallKey, (string Fingerprint, Lazy<Task<ToolOutcome>> Outcome)> _running = new();
+
+    /// <summary>Whether the maximum number of concurrent runs has been reached.</summary>
+    public bool IsFull => _running.Count >= capacity;
+
+    /// <summary>Returns whether the run for a request is in flight.</summary>
+    public bool IsRunning(CallKey call) => _running.ContainsKey(call);
+
+    /// <summary>
+    /// Returns the outcome of a request's run, starting the run unless it is in flight or finished. Returns null if the request id belongs to a different call.
+    /// </summary>
+    /// <param name="call">The caller and request id.</param>
+    /// <param name="fingerprint">The hash of the call's tool and parameters.</param>
+    /// <param name="run">Runs the tool.</param>
+    /// <param name="onCompleted">Invoked with the outcome before any caller receives it.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the run.</param>
+    /// <param name="maxDuration">The maximum duration of the run. The default is <see cref="ToolLimits.MaxRunDuration"/>.</param>
+    public Task<ToolOutcome?> JoinAsync(
+        CallKey call,
+        string fingerprint,
+        Func<CancellationToken, Task<ToolOutcome>> run,
+        Action<ToolOutcome> onCompleted,
+        CancellationToken cancellationToken,
+        TimeSpan? maxDuration = null
+    ) => JoinAsync(call, fingerprint, run, Task.FromResult, onCompleted, cancellationToken, maxDuration);
+
+    /// <param name="call">The caller and request id.</param>
+    /// <param name="fingerprint">The hash of the call's tool and parameters.</param>
+    /// <param name="run">Runs the tool.</param>
+    /// <param name="finish">Transforms the outcome before it is cached and returned, for example to refund a failed call.</param>
+    /// <param name="onCompleted">Invoked with the outcome before any caller receives it.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the run.</param>
+    /// <param name="maxDuration">The maximum duration of the run. The default is <see cref="ToolLimits.MaxRunDuration"/>.</param>
+    /// <inheritdoc cref="JoinAsync(CallKey, string, Func{CancellationToken, Task{ToolOutcome}}, Action{ToolOutcome}, CancellationToken, TimeSpan?)"/>
+    public async Task<ToolOutcome?> JoinAsync(
+        CallKey call,
+        string fingerprint,
+        Func<CancellationToken, Task<ToolOutcome>> run,
+        Func<ToolOutcome, Task<ToolOutcome>> finish,
+        Action<ToolOutcome> onCompleted,
+        CancellationToken cancellationToken,
+        TimeSpan? maxDuration = null
+    )
+    {
+        var newRun = new Lazy<Task<ToolOutcome>>(() => RunAsync(call, fingerprint, run, finish, onCompleted, maxDuration ?? ToolLimits.MaxRunDuration));
+        var (existingFingerprint, outcome) = _running.GetOrAdd(call, (fingerprint, newRun));
+        return existingFingerprint == fingerprint ? await outcome.Value.WaitAsync(cancellationToken).ConfigureAwait(false) : null;
+    }
+
+    private async Task<ToolOutcome> RunAsync(
+        CallKey call,
+        string fingerprint,
+        Func<CancellationToken, Task<ToolOutcome>> run,
+        Func<ToolOutcome, Task<ToolOutcome>> finish,
+        Action<ToolOutcome> onCompleted,
+        TimeSpan maxDuration
+    )
+    {
+        try
+        {
+            // An earlier run may have finished since the caller checked the cache.
+            if (results.Find(call, fingerprint).Outcome is { } cached)
+            {
+                return cached;
+            }
+
+            using var limit = new CancellationTokenSource(maxDuration, time);
+            var outcome = await finish(await RunWithTimeoutAsync(run, maxDuration, limit.Token).ConfigureAwait(false)).ConfigureAwait(false);
+            results.Add(call, fingerprint, outcome, arePaid);
+            onCompleted(outcome);
+            return outcome;
+        }
+        finally
+        {
+            _running.TryRemove(call, out _);
+        }
+    }
+
+    private async Task<ToolOutcome> RunWithTimeoutAsync(Func<CancellationToken, Task<ToolOutcome>> run, TimeSpan maxDuration, CancellationToken limit)
+    {
+        try
+        {
+            return await run(limit).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        {
+            return new ToolOutcome { Ok = false, Error = $"{ErrorCodes.Timeout}: The tool did not finish within {maxDuration.TotalMinutes:0} minutes." };
+        }
+        catch (Exception e) when (onUnhandledException is not null)
+        {
+            onUnhandledException(e);
+            return new ToolOutcome { Ok = false, Error = $"{ErrorCodes.Internal}: The tool failed because of an internal error on the provider." };
+        }
+    }
+}

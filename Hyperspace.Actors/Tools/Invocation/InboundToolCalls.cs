@@ -1,0 +1,233 @@
+using System.Diagnostics;
+using System.Threading.Channels;
+using Google.Protobuf;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Telemetry;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Activity;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <summary>Validates, runs and reports external calls to this peer's tools. Every transport uses these checks before it accepts a payment.</summary>
+internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalog, Action<CallServed> report, CallLog log)
+{
+    private const int MaxRequestBytes = 2 * 1024 * 1024;
+    private const int MaxRequestIdLength = 128;
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
+    private readonly InFlightCalls _inFlight = new();
+
+    /// <summary>Parses an RPC request and validates its size and request id.</summary>
+    /// <exception cref="RpcException">The payload is too large, is malformed, or has an invalid request id.</exception>
+    public static TRequest Parse<TRequest>(ReadOnlyMemory<byte> payload, MessageParser<TRequest> parser, Func<TRequest, string> requestIdOf)
+        where TRequest : IMessage<TRequest>
+    {
+        if (payload.Length > MaxRequestBytes)
+        {
+            throw new RpcException(RpcStatus.ResourceExhausted, $"The tool invocation exceeds {MaxRequestBytes} bytes.");
+        }
+
+        try
+        {
+            var request = parser.ParseFrom(payload.Span);
+
+            // The id is part of the key of stored outcomes, and PostgreSQL cannot store text that contains NUL.
+            return requestIdOf(request) is { Length: >= 1 and <= MaxRequestIdLength } id && !id.Any(char.IsControl)
+                ? request
+                : throw new RpcException(
+                    RpcStatus.InvalidArgument,
+                    $"Invalid request id: expected 1 to {MaxRequestIdLength} characters and no control characters."
+                );
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {typeof(TRequest).Name}: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Waits until the tool registry is loaded, so that calls during startup do not fail with "tool not found".</summary>
+    public Task WaitUntilReadyAsync(CancellationToken cancellationToken) => catalog.Loaded.WaitAsync(cancellationToken);
+
+    /// <summary>The refusal for a call that arrives while this peer is shutting down. The call has no effect.</summary>
+    public static Refusal ShuttingDown { get; } = new(ErrorCodes.PeerUnreachable, "The peer is shutting down. Try again shortly.");
+
+    /// <summary>
+    /// Waits until the tool registry is loaded, then counts a call as in flight until the returned object is disposed. Returns null if this peer is shutting
+    /// down.
+    /// </summary>
+    public async Task<IDisposable?> TryBeginAsync(CancellationToken cancellationToken)
+    {
+        await WaitUntilReadyAsync(cancellationToken).ConfigureAwait(false);
+        return _inFlight.TryBegin();
+    }
+
+    /// <summary>Stops accepting calls and waits briefly for in-flight calls to finish.</summary>
+    public Task StopAsync() => _inFlight.StopAsync(DrainTimeout, peer.Time);
+
+    /// <summary>Finds an offered tool and validates the streaming mode and parameters. Returns the tool or a refusal.</summary>
+    public (RegisteredTool? Tool, Refusal? Refusal) Find(string name, string parameters, bool streams)
+    {
+        if (peer.Options.Profile != PeerProfile.Full || !catalog.State.Tools.TryGetValue(name, out var tool))
+        {
+            return (
+                null,
+                new Refusal(ErrorCodes.ToolNotFound, $"This peer offers no tool '{(name.Length <= ToolValidation.MaxNameLength ? name : "…")}'. Run discovery again.")
+            );
+        }
+
+        if (tool.Definition.Streams != streams)
+        {
+            return (
+                null,
+                new Refusal(
+                    ErrorCodes.InvalidParams,
+                    streams ? $"'{name}' is not a streaming tool. Call it with tool.invoke." : $"'{name}' is a streaming tool. Call it with tool.stream."
+                )
+            );
+        }
+
+        return catalog.Schemas.Validate(tool.Definition.InputSchema, parameters) is { } invalid ? (null, invalid) : (tool, null);
+    }
+
+    /// <summary>Checks that a tool can run now, before any payment is accepted. Returns a refusal, or null if the tool is ready.</summary>
+    public ValueTask<Refusal?> PrepareAsync(RegisteredTool tool, CancellationToken cancellationToken) =>
+        catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, cancellationToken);
+
+    /// <summary>Returns the serialized, signed receipt that the caller needs to rate a call. The result is empty if nothing was paid.</summary>
+    public ByteString CreateReceiptBytes(PeerId payer, string requestId, ToolDefinition tool, Amount paid) =>
+        paid.IsZero ? ByteString.Empty : ByteString.CopyFrom(SealReceipt(payer, requestId, tool, paid).Bytes.Span);
+
+    /// <summary>Signs the receipt for a paid call. The receipt uses wall-clock time, because the payer compares it with its own clock.</summary>
+    public SignedEnvelope SealReceipt(PeerId payer, string requestId, ToolDefinition tool, Amount paid) =>
+        Ratings.SealReceipt(peer.Identity, payer, requestId, tool.Name, paid, new HybridTime((ulong)peer.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0));
+
+    /// <summary>Whether this peer is configured to refund failed calls.</summary>
+    public bool RefundsFailedCalls => peer.Options.RefundsFailedCalls;
+
+    /// <summary>Signs the refund record for a failed call, or returns null if refunds are disabled.</summary>
+    public SignedEnvelope? SealRefund(PeerId payer, ByteString channelId, string requestId, Amount price, SignedEnvelope receipt) =>
+        peer.Options.RefundsFailedCalls ? CallRefunds.Seal(peer.Identity, payer, channelId, requestId, price, receipt, peer.Clock.Next()) : null;
+
+    /// <summary>Returns the maximum run duration of a tool.</summary>
+    public TimeSpan GetMaxRunDuration(RegisteredTool tool) => catalog.Runners.GetRunner(tool.Provider).MaxRunDuration;
+
+    /// <summary>Runs a non-streaming tool with validated parameters.</summary>
+    /// <param name="tool">The tool to run.</param>
+    /// <param name="parameters">The parameters as a JSON object.</param>
+    /// <param name="key">The caller and request id that identify the call.</param>
+    /// <param name="caller">The calling peer, or null if the client is not a peer.</param>
+    /// <param name="cancellationToken">Cancels the run.</param>
+    public async Task<ToolOutcome> RunAsync(RegisteredTool tool, string parameters, CallKey key, PeerId? caller, CancellationToken cancellationToken)
+    {
+        var (started, runner) = (Stopwatch.GetTimestamp(), catalog.Runners.GetRunner(tool.Provider));
+        var effectiveParameters = runner.WithCaller(parameters.Length == 0 ? "{}" : parameters, caller);
+        var call = new PricedCall(key, ToolPrice.From(tool.Definition));
+
+        // The entry point has already decided whether to trace this call.
+        var activity = Activity.Current is null ? null : PeerTelemetry.StartTool(tool.Definition.Name);
+        ToolRunResult? run = null;
+        try
+        {
+            run = await runner.RunAsync(tool.Definition, tool.Provider.Configuration, effectiveParameters, call, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            PeerTelemetry.End(activity, run is null ? ErrorCodes.Timeout : run.Error);
+        }
+
+        return run.ToOutcome(Stopwatch.GetElapsedTime(started));
+    }
+
+    /// <summary>Logs a completed external call and reports it to this peer's observers.</summary>
+    /// <param name="tool">The tool that was called.</param>
+    /// <param name="caller">The caller.</param>
+    /// <param name="price">The amount paid. Reported as zero if the outcome contains a refund.</param>
+    /// <param name="outcome">The call's outcome.</param>
+    /// <returns>The same outcome.</returns>
+    public ToolOutcome ReportServed(RegisteredTool tool, PayerId? caller, Amount price, ToolOutcome outcome)
+    {
+        ReportServed(
+            tool,
+            caller,
+            outcome.Refund.IsEmpty ? price : Amount.Zero(price.Currency),
+            TimeSpan.FromMicroseconds(outcome.DurationUs),
+            outcome.Ok ? null : outcome.Error
+        );
+        return outcome;
+    }
+
+    /// <summary>Logs a completed external call or stream and reports it to this peer's observers.</summary>
+    public void ReportServed(RegisteredTool tool, PayerId? caller, Amount earned, TimeSpan duration, string? error)
+    {
+        log.RecordInbound(tool.Definition.Name, caller, earned, error, duration);
+        report(new CallServed(tool.Definition.Name, caller, earned, error is null, duration, error));
+    }
+
+    /// <summary>Runs a streaming tool, writes its tokens to a queue and completes the queue. Returns the tool's error, or null on success.</summary>
+    public async Task<string?> PumpAsync(RegisteredTool tool, string parameters, CallKey key, ChannelWriter<string> queue, CancellationToken cancellationToken)
+    {
+        var call = new PricedCall(key, ToolPrice.From(tool.Definition));
+        string? error = null;
+        try
+        {
+            await foreach (
+                var token in catalog
+                    .Runners.GetRunner(tool.Provider)
+                    .StreamAsync(tool.Definition, tool.Provider.Configuration, parameters.Length == 0 ? "{}" : parameters, call, cancellationToken)
+                    .ConfigureAwait(false)
+            )
+            {
+                if (token.Error is { } failed)
+                {
+                    error = failed;
+                    break;
+                }
+
+                await queue.WriteAsync(token.Text, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            error = $"{ErrorCodes.Timeout}: The stream was canceled before the tool finished.";
+        }
+        finally
+        {
+            queue.TryComplete();
+        }
+
+        return error;
+    }
+
+    /// <summary>Checks the caller's agreed price before its voucher is examined. Returns a refusal if the tool's price differs, or null otherwise.</summary>
+    public static Refusal? ValidateAgreedPrice(ToolDefinition tool, AgreedPrice? agreed) =>
+        ToolDescriptors.MatchesAgreedPrice(tool, agreed)
+            ? null
+            : new Refusal(
+                ErrorCodes.PriceChanged,
+                $"'{tool.Name}' now costs {ToolPrice.From(tool)}, which differs from the agreed price. The voucher was not accepted. Discover the tool again."
+            );
+
+    /// <summary>Creates a payment challenge with the tool's price and this peer's payment terms.</summary>
+    public PaymentRequired CreateChallenge(ToolDefinition tool) =>
+        new()
+        {
+            PriceMicro = tool.Price.MicroUnits,
+            Currency = tool.Price.Currency.Code,
+            Terms = CapabilityRecords.GetPaymentTerms(peer.Identity, peer.Options),
+            Binding = peer.Identity.Binding,
+        };
+}

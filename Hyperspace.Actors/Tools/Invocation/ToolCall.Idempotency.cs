@@ -1,0 +1,112 @@
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <content>
+/// Calls with an idempotency key. The session tracks the call for each key, so a duplicate waits for the original and gets its result. If the session has
+/// no result (lost in a crash, or too large), the provider is queried with the same request id.
+/// </content>
+internal abstract partial class ToolCall
+{
+    private Refusal? _keyConflict;
+
+    /// <summary>The hash of the call's tool id and parameters.</summary>
+    protected string Fingerprint { get; } = ToolResultCache.ComputeFingerprint(command.ToolId.Value, command.Params);
+
+    /// <summary>The advice to append to an error message when the caller did not receive a result.</summary>
+    public string RetryAdvice =>
+        command.IdempotencyKey is null
+            ? "Check the session's trace for the outcome."
+            : "Retry with the same idempotencyKey to get the result. The call will not be run or charged again.";
+
+    /// <summary>
+    /// Retrieves the result of the earlier call with id <see cref="RequestId"/> when this peer has not cached it. Returns an <see cref="InvocationResult"/>, or
+    /// a refusal if the result is unavailable.
+    /// </summary>
+    protected virtual Task<object> FetchEarlierResultAsync(IdempotencyLookupResult earlierCall, CancellationToken deadline) => Task.FromResult<object>(AlreadyServed(earlierCall));
+
+    protected static Refusal AlreadyServed(IdempotencyLookupResult earlierCall) =>
+        new(
+            ErrorCodes.AlreadyServed,
+            $"{DescribeEarlierCall(earlierCall)}, but its result is no longer stored. The call was not run or charged again. Use a new key to run it again."
+        );
+
+    protected static string DescribeEarlierCall(IdempotencyLookupResult earlierCall) =>
+        "A call with this idempotencyKey was already made" + (earlierCall.Cost.IsZero ? "" : $" and cost {earlierCall.Cost}");
+
+    private CallKey LocalCallKey => new(services.Catalog.Self.ToString(), RequestId);
+
+    /// <summary>
+    /// Converts a result to the form that the session stores. A result that is too large for the session is cached temporarily in this process.
+    /// </summary>
+    private KeptAnswer CacheResult(InvocationResult result)
+    {
+        var stored = CachedResults.FromResult(result);
+        if (stored.CalculateSize() > ToolResultCache.LargeThresholdBytes)
+        {
+            services.Results.Add(LocalCallKey, Fingerprint, stored.Outcome, isPaid: true);
+        }
+
+        return stored;
+    }
+
+    /// <summary>Returns an earlier call's result from the session or this process's cache, or null if neither has it.</summary>
+    private InvocationResult? FindCachedResult(IdempotencyLookupResult earlierCall)
+    {
+        var outcome = earlierCall.Result?.Outcome ?? services.Results.Find(LocalCallKey, Fingerprint).Outcome;
+        if (outcome is null)
+        {
+            return null;
+        }
+
+        // A refund may have arrived after the result was stored.
+        var receipt = earlierCall.Result?.Receipt;
+        return CachedResults.ToResult(new KeptAnswer { Outcome = outcome, Receipt = receipt }, earlierCall.Cost) with
+        {
+            Refunded = outcome.Ok || receipt is null ? default : earlierCall.Amount - earlierCall.Cost,
+        };
+    }
+
+    /// <summary>Stores the recovered result of an earlier call in the session, replacing its "lost" status.</summary>
+    protected async Task<object> RestoreAsync(InvocationResult result)
+    {
+        var restore = new SessionCommands.RestoreResult(command.SessionId, command.IdempotencyKey!, CreateTraceStep(result), CacheResult(result));
+        await services.AskSessionAsync(restore).ConfigureAwait(false);
+        return result;
+    }
+
+    private async Task RunIdempotentAsync(string key, Action<object> respond, CancellationToken deadline, CancellationToken stopping)
+    {
+        do
+        {
+            switch (
+                await services.RecallAsync(new SessionCommands.LookUpIdempotencyKey(command.SessionId, key, command.ToolId.Value, Fingerprint), RemainingTime).ConfigureAwait(false)
+            )
+            {
+                case IdempotencyLookupResult { ReservationId: { } requestId } earlierCall:
+                    RequestId = requestId;
+                    respond(FindCachedResult(earlierCall) ?? await FetchEarlierResultAsync(earlierCall, deadline).ConfigureAwait(false));
+                    return;
+                case Refusal refusal:
+                    respond(refusal);
+                    return;
+            }
+
+            // A concurrent call with the same key may reserve first. In that case, loop and wait for its result.
+            _keyConflict = null;
+            await ExecuteAsync(RespondUnlessConflict, deadline, stopping).ConfigureAwait(false);
+        } while (_keyConflict is not null);
+
+        void RespondUnlessConflict(object value)
+        {
+            if (!ReferenceEquals(value, _keyConflict))
+            {
+                respond(value);
+            }
+        }
+    }
+}

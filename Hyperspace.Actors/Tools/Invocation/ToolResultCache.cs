@@ -1,0 +1,118 @@
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Invocation.Wire;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <summary>
+/// Caches the outcomes of served calls by caller and request id, so that a caller can retry after a broken connection. Small, large paid and large free
+/// outcomes use separate partitions, so large outcomes cannot evict small ones, and large free outcomes cannot evict paid ones. Each partition is bounded by
+/// count and size and evicts its oldest entry first. This type is thread-safe.
+/// </summary>
+/// <param name="paid">The outcomes of paid calls in the payments journal, or null to use memory only.</param>
+/// <param name="capacity">The maximum number of outcomes in each partition.</param>
+/// <param name="maxBytes">The maximum total size of small outcomes, in bytes.</param>
+/// <param name="maxLargeBytes">The maximum total size of large paid outcomes, in bytes. Large free outcomes get half as much.</param>
+internal sealed class ToolResultCache(
+    PaidOutcomes? paid = null,
+    int capacity = 4096,
+    long maxBytes = OutcomeLimits.MaxTotalBytes,
+    long maxLargeBytes = OutcomeLimits.MaxTotalLargeBytes
+)
+{
+    /// <summary>The size in bytes above which an outcome counts as large.</summary>
+    public const int LargeThresholdBytes = OutcomeLimits.LargeThresholdBytes;
+
+    private readonly Lock _gate = new();
+    private readonly Partition _small = new(capacity, maxBytes);
+    private readonly Partition _largePaid = new(capacity, maxLargeBytes);
+    private readonly Partition _largeFree = new(capacity, maxLargeBytes / 2);
+
+    private sealed record Entry(string Fingerprint, ToolOutcome Outcome, int Bytes);
+
+    /// <summary>Computes the hash of a call's tool and parameters. Reusing a request id with a different fingerprint is a conflict.</summary>
+    public static string ComputeFingerprint(string tool, string parameters) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{tool}\n{parameters}")));
+
+    /// <summary>Converts an outcome to the form that the payments journal stores.</summary>
+    public static PaidOutcome ToPaidOutcome(CallKey call, string fingerprint, ToolOutcome outcome) =>
+        new(call.Caller, call.RequestId, new KeptOutcome { Fingerprint = fingerprint, Outcome = outcome }.ToByteArray());
+
+    /// <summary>
+    /// Looks up an outcome like <see cref="Find"/>, falling back to the payments journal, for example after a restart. This method may query the database, so
+    /// use it only for calls that were already paid.
+    /// </summary>
+    public async Task<(ToolOutcome? Outcome, bool IsConflict)> FindPaidAsync(CallKey call, string fingerprint)
+    {
+        var found = Find(call, fingerprint);
+        if (
+            found is { Outcome: null, IsConflict: false }
+            && paid is not null
+            && await paid.FindAsync(call.Caller, call.RequestId).ConfigureAwait(false) is { } bytes
+        )
+        {
+            var stored = KeptOutcome.Parser.ParseFrom(bytes);
+            Add(call, stored.Fingerprint, stored.Outcome, isPaid: true);
+            return Find(call, fingerprint);
+        }
+
+        return found;
+    }
+
+    /// <summary>Returns the cached outcome, if any, and whether the request id was used for a different call.</summary>
+    public (ToolOutcome? Outcome, bool IsConflict) Find(CallKey call, string fingerprint)
+    {
+        lock (_gate)
+        {
+            return (_small.Find(call) ?? _largePaid.Find(call) ?? _largeFree.Find(call)) is { } entry
+                ? entry.Fingerprint == fingerprint
+                    ? (entry.Outcome, false)
+                    : (null, true)
+                : (null, false);
+        }
+    }
+
+    /// <summary>Adds an outcome to the cache.</summary>
+    public void Add(CallKey call, string fingerprint, ToolOutcome outcome, bool isPaid)
+    {
+        var entry = new Entry(fingerprint, outcome, outcome.CalculateSize());
+        lock (_gate)
+        {
+            var partition =
+                entry.Bytes <= LargeThresholdBytes ? _small
+                : isPaid ? _largePaid
+                : _largeFree;
+            partition.Add(call, entry);
+        }
+    }
+
+    private sealed class Partition(int capacity, long maxBytes)
+    {
+        private readonly Dictionary<CallKey, Entry> _entries = [];
+        private readonly Queue<CallKey> _order = new();
+        private long _bytes;
+
+        public Entry? Find(CallKey key) => _entries.GetValueOrDefault(key);
+
+        public void Add(CallKey key, Entry entry)
+        {
+            if (!_entries.TryAdd(key, entry))
+            {
+                return;
+            }
+
+            _order.Enqueue(key);
+            _bytes += entry.Bytes;
+            while (_order.Count > capacity || _bytes > maxBytes)
+            {
+                _entries.Remove(_order.Dequeue(), out var oldest);
+                _bytes -= oldest!.Bytes;
+            }
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using System.Text.Json;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Tools.Mcp;
+
+/// <summary>
+/// Converts <c>tools/call</c> responses to tool results and preserves their content blocks. Parses the JSON directly, because the client library rejects an
+/// entire result if it has an unknown block type, as later MCP revisions will.
+/// </summary>
+internal static class McpResultConverter
+{
+    /// <summary>Converts a response to a tool result, skipping parts that cannot be parsed.</summary>
+    /// <param name="result">The response's result, as sanitized by <see cref="McpMessageStream"/>.</param>
+    public static ToolRunResult ToResult(JsonElement result)
+    {
+        var content = default(JsonElement);
+        if (
+            result.ValueKind != JsonValueKind.Object
+            || (result.TryGetProperty("content", out content) && content.ValueKind is not (JsonValueKind.Array or JsonValueKind.Null))
+        )
+        {
+            return InvalidResult("expected an object with a content array.");
+        }
+
+        if (content.ValueKind == JsonValueKind.Undefined && result.TryGetProperty("task", out _))
+        {
+            return InvalidResult("the response is an asynchronous task, which the bridge does not support.");
+        }
+
+        var parsedBlocks = content.ValueKind == JsonValueKind.Array ? content.EnumerateArray().Select(ContentBlocks.Read).ToList() : [];
+        var hasStructured = result.TryGetProperty("structuredContent", out var json) && json.ValueKind != JsonValueKind.Null;
+        var structured = hasStructured ? UntrustedJson.Sanitize(json.GetRawText()) : null;
+        IReadOnlyList<ContentBlock> blocks = [.. parsedBlocks.OfType<ContentBlock>()];
+        var isComplete = blocks.Count == parsedBlocks.Count && (structured is not null || !hasStructured);
+        if (!isComplete && blocks.Count == 0 && structured is null)
+        {
+            return InvalidResult("none of its content could be parsed.");
+        }
+
+        var text = string.Join('\n', blocks.Select(b => ContentBlocks.GetText(b) ?? $"[{ContentBlocks.Describe(b)}]"));
+        if (blocks is [var only] && ContentBlocks.IsPlainText(only))
+        {
+            blocks = [];
+        }
+
+        var run =
+            result.TryGetProperty("isError", out var isError) && isError.ValueKind == JsonValueKind.True
+                ? ToolRunResult.Failure(ErrorCodes.ToolFailed, text.Length > 0 ? text : "The tool failed without an error message.", text, structured, blocks)
+                : ToolRunResult.Success(text, structured, blocks);
+        return isComplete ? run : run with { TruncationNote = run.TruncationNote ?? "Parts of the MCP server's result could not be parsed." };
+    }
+
+    private static ToolRunResult InvalidResult(string reason) => ToolRunResult.Failure(ErrorCodes.BridgeFailed, $"Invalid result from the MCP server: {reason}");
+}

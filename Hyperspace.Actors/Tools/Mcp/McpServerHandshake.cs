@@ -1,0 +1,106 @@
+using System.Net;
+using ModelContextProtocol.Client;
+using ModelContextProtocol.Protocol;
+
+namespace Hyperspace.Actors.Tools.Mcp;
+
+/// <summary>
+/// Performs the handshake with an MCP server. Tries <c>initialize</c> first, then <c>server/discover</c>. For an HTTP server, then retries <c>initialize</c>,
+/// because a server waking from sleep may fail its first requests, and finally tries the 2024 HTTP+SSE transport. See
+/// docs/decisions/ADR-0029-mcp-initialize-first.md.
+/// </summary>
+internal sealed class McpServerHandshake(McpServerSpec spec, TimeProvider time, Action<IReadOnlyCollection<McpTool>> onToolsListed)
+{
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
+    private static readonly HandshakeKind[] StdioHandshakes = [HandshakeKind.Initialize, HandshakeKind.Discover];
+    private static readonly HandshakeKind[] HttpHandshakes = [HandshakeKind.Initialize, HandshakeKind.Discover, HandshakeKind.Initialize, HandshakeKind.ServerSentEvents];
+    private readonly DateTimeOffset _startedAt = time.GetUtcNow();
+    private volatile McpProcess? _process;
+
+    private enum HandshakeKind
+    {
+        Initialize,
+        Discover,
+        ServerSentEvents,
+    }
+
+    /// <summary>The time elapsed since the handshake started.</summary>
+    public TimeSpan Elapsed => time.GetUtcNow() - _startedAt;
+
+    /// <summary>The most recent standard error output of the server's process, or an empty string if there is none.</summary>
+    public string StderrTail => _process?.StderrTail ?? "";
+
+    /// <summary>Tries each handshake in turn and returns the first successful connection.</summary>
+    /// <exception cref="IOException">No handshake succeeded. The message lists each failure, and the inner exception is the last failure.</exception>
+    public async Task<McpConnection> OpenAsync(CancellationToken cancellationToken)
+    {
+        var failures = new List<string>();
+        Exception? last = null;
+        foreach (var handshake in spec.Command is null ? HttpHandshakes : StdioHandshakes)
+        {
+            try
+            {
+                return await OpenAsync(handshake, cancellationToken).ConfigureAwait(false);
+            }
+            catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
+            {
+                failures.Add(DescribeFailure(last = e));
+                if (!ShouldTryNextHandshake(e))
+                {
+                    break;
+                }
+            }
+        }
+
+        var stderrNote = StderrTail is { Length: > 0 } stderr ? $" Last server output: {stderr}" : "";
+        throw new IOException(string.Join(" Then: ", failures.Distinct()) + stderrNote, last);
+    }
+
+    private async Task<McpConnection> OpenAsync(HandshakeKind handshake, CancellationToken cancellationToken)
+    {
+        if (spec.Command is not null)
+        {
+            var process = McpProcess.Start(spec);
+            _process = process;
+            var pipe = new StreamClientTransport(process.Input, new McpMessageStream(process.Output, McpFraming.Lines));
+            return await OpenAsync(handshake, pipe, process, cancellationToken).ConfigureAwait(false);
+        }
+
+        var options = new HttpClientTransportOptions
+        {
+            Endpoint = spec.Endpoint!,
+            TransportMode = handshake == HandshakeKind.ServerSentEvents ? HttpTransportMode.Sse : HttpTransportMode.StreamableHttp,
+            Name = "hyperspace",
+            AdditionalHeaders = spec.Headers.ToDictionary(),
+        };
+        var sockets = new SocketsHttpHandler
+        {
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            ConnectTimeout = ConnectTimeout,
+        };
+        var http = new HttpClient(McpMessageStream.WrapResponses(sockets)) { Timeout = Timeout.InfiniteTimeSpan };
+        return await OpenAsync(handshake, new HttpClientTransport(options, http, ownsHttpClient: true), null, cancellationToken).ConfigureAwait(false);
+    }
+
+    private Task<McpConnection> OpenAsync(HandshakeKind handshake, IClientTransport transport, McpProcess? process, CancellationToken cancellationToken) =>
+        McpConnection.OpenAsync(handshake == HandshakeKind.Discover ? transport : new InitializeFirstTransport(transport), process, time, onToolsListed, cancellationToken);
+
+    /// <summary>Returns a description of a failure for the operator.</summary>
+    public static string DescribeFailure(Exception failure) =>
+        IsAuthenticationFailure(failure) ? "The server requires valid credentials. Pass them in headers, such as {\"Authorization\":\"Bearer …\"}." : failure.Message;
+
+    /// <summary>Returns whether a server rejected the request with HTTP 401 or 403.</summary>
+    public static bool IsAuthenticationFailure(Exception failure) =>
+        failure is HttpRequestException { StatusCode: HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden };
+
+    private static bool IsUnreachable(Exception failure) =>
+        failure
+            is HttpRequestException
+            {
+                HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError
+            };
+
+    // Another handshake cannot fix a missing command, an unreachable address or rejected credentials.
+    private bool ShouldTryNextHandshake(Exception failure) => spec.Command is null ? !IsAuthenticationFailure(failure) && !IsUnreachable(failure) : _process is not null;
+}

@@ -1,0 +1,131 @@
+using Akka.Event;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
+using Microsoft.Data.Sqlite;
+
+namespace Hyperspace.Actors.Tools.Prices;
+
+/// <summary>
+/// Stores the price that this peer last quoted or paid for each tool. The quote is the maximum that the peer pays when a call has no maximum price.
+/// Implementations are thread-safe.
+/// </summary>
+internal interface IPriceQuotes
+{
+    /// <summary>Returns a tool's quote, or null if the tool was never quoted or paid, or its quote was evicted.</summary>
+    ToolPrice? Find(ToolId toolId);
+
+    /// <summary>Records prices that were just quoted or paid.</summary>
+    void Put(params IEnumerable<(ToolId ToolId, ToolPrice Price)> prices);
+}
+
+/// <summary>
+/// Persists price quotes in the data directory, so that an agent never pays more than its quote, even after a restart. A corrupt file is recreated, and its
+/// quotes are lost.
+/// </summary>
+internal sealed class PriceQuotes : IPriceQuotes, IDisposable
+{
+    /// <summary>The name of the quote file in the data directory.</summary>
+    public const string FileName = "prices.db";
+
+    /// <summary>The maximum number of stored quotes. The oldest quotes are evicted first.</summary>
+    public const int Capacity = 10_000;
+
+    private const string Schema = """
+        CREATE TABLE IF NOT EXISTS shown (
+          number INTEGER PRIMARY KEY, tool TEXT NOT NULL UNIQUE, micro INTEGER NOT NULL, currency TEXT NOT NULL, per_tokens INTEGER NOT NULL);
+        """;
+
+    private readonly Lock _gate = new();
+    private readonly SqliteConnection _connection;
+    private readonly SqliteStatements _prepared;
+    private readonly ILoggingAdapter _log;
+    private readonly int _capacity;
+    private readonly StoreOutboxWriter? _shared;
+
+    private PriceQuotes(SqliteConnection connection, ILoggingAdapter log, int capacity, Func<StoreOutboxWriter>? share)
+    {
+        (_connection, _prepared, _log, _capacity, _shared) = (connection, new SqliteStatements(connection), log, capacity, share?.Invoke());
+        _shared?.CaptureChanges(connection);
+    }
+
+    /// <summary>The tables that are mirrored to the peer's database, if it has one. All quotes are mirrored.</summary>
+    public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["shown"]);
+
+    /// <summary>Opens or creates the quote file in a data directory.</summary>
+    public static PriceQuotes Open(string directory, ILoggingAdapter log, int capacity = Capacity, Func<StoreOutboxWriter>? share = null)
+    {
+        var path = Path.Combine(directory, FileName);
+        try
+        {
+            return new PriceQuotes(Shared.Open(path), log, capacity, share);
+        }
+        catch (SqliteException e) when (SqliteFile.IsCorruption(e))
+        {
+            log.Warning("Price quote file {0} is corrupt and will be recreated. Discover priced tools again before calling them. {1}", path, e.Message);
+            SqliteFile.Delete(path);
+            return new PriceQuotes(Shared.Open(path), log, capacity, share);
+        }
+    }
+
+    public ToolPrice? Find(ToolId toolId)
+    {
+        lock (_gate)
+        {
+            try
+            {
+                using var row = _prepared.Read("SELECT micro, currency, per_tokens FROM shown WHERE tool = $0", toolId.Value);
+                return row.Read() ? new ToolPrice(new Amount((ulong)row.GetInt64(0), Currency.Parse(row.GetString(1))), row.GetInt32(2)) : null;
+            }
+            catch (SqliteException e)
+            {
+                _log.Warning("Could not read the price quote for {0}; treating the tool as unquoted. {1}", toolId, e.Message);
+                return null;
+            }
+        }
+    }
+
+    public void Put(params IEnumerable<(ToolId ToolId, ToolPrice Price)> prices)
+    {
+        lock (_gate)
+        {
+            try
+            {
+                using var transaction = _connection.BeginTransaction();
+                foreach (var (tool, price) in prices)
+                {
+                    using var put = _connection.Command(
+                        "INSERT OR REPLACE INTO shown (tool, micro, currency, per_tokens) VALUES ($tool, $micro, $currency, $per_tokens)",
+                        ("$tool", tool.Value),
+                        ("$micro", (long)price.Amount.MicroUnits),
+                        ("$currency", price.Amount.Currency.Code),
+                        ("$per_tokens", price.PerTokens)
+                    );
+                    put.ExecuteNonQuery();
+                }
+
+                using var evict = _connection.Command(
+                    "DELETE FROM shown WHERE number <= (SELECT number FROM shown ORDER BY number DESC LIMIT 1 OFFSET $capacity)",
+                    ("$capacity", _capacity)
+                );
+                evict.ExecuteNonQuery();
+                transaction.Commit();
+            }
+            catch (SqliteException e)
+            {
+                // If this file cannot be written, sessions cannot be persisted either, so nothing is paid.
+                _log.Warning("Could not write price quotes. {0}", e.Message);
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _shared?.Dispose();
+            _prepared.Dispose();
+        }
+    }
+}

@@ -1,0 +1,144 @@
+using System.Text;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Tools.Runners;
+
+/// <summary>The size-limited result of a tool run.</summary>
+/// <param name="Ok">Whether the tool succeeded.</param>
+/// <param name="Content">The result as text for a model or a person.</param>
+/// <param name="Structured">The structured result as JSON text, or null if the tool returned none.</param>
+/// <param name="Error">The error code and message, or null if the tool succeeded.</param>
+internal sealed record ToolRunResult(bool Ok, string Content, string? Structured, string? Error)
+{
+    /// <summary>The maximum number of content blocks in a result.</summary>
+    public const int MaxBlocks = 1000;
+
+    private const int MaxMessageLength = 2000;
+    private const int MaxListedOmissions = 5;
+
+    /// <summary>The result as content blocks. Empty if <see cref="Content"/> is the complete result.</summary>
+    public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
+
+    /// <summary>A sentence that describes the omitted parts of the result, or null if the result is complete.</summary>
+    public string? TruncationNote { get; init; }
+
+    /// <summary>
+    /// Creates a successful result. Parts that exceed the limits are omitted and listed in a note. If nothing remains, the result is a failure instead.
+    /// </summary>
+    /// <param name="content">The result as text for a model or a person.</param>
+    /// <param name="structured">The structured result as JSON text.</param>
+    /// <param name="blocks">The result as content blocks, if the text is not the complete result.</param>
+    public static ToolRunResult Success(string content, string? structured = null, IReadOnlyList<ContentBlock>? blocks = null)
+    {
+        var run = Truncate(new ToolRunResult(true, content, structured, null) { Blocks = blocks ?? [] });
+        var hasText = blocks is null or [] ? content.Length > 0 : blocks.Any(b => !string.IsNullOrWhiteSpace(ContentBlocks.GetText(b)));
+        return run is { TruncationNote: { } omitted, Structured: null, Blocks: [] } && !hasText
+            ? run with
+            {
+                Ok = false,
+                Error = $"{ErrorCodes.TooLarge}: {omitted}",
+            }
+            : run;
+    }
+
+    /// <summary>Creates a failed result, including any output that the tool produced.</summary>
+    public static ToolRunResult Failure(string code, string message, string content = "", string? structured = null, IReadOnlyList<ContentBlock>? blocks = null) =>
+        Truncate(new ToolRunResult(false, content, structured, $"{code}: {Truncation.ToLength(message, MaxMessageLength)}") { Blocks = blocks ?? [] });
+
+    /// <summary>Converts an outcome from another peer to a result, skipping parts that cannot be parsed.</summary>
+    public static ToolRunResult FromOutcome(ToolOutcome outcome)
+    {
+        var structured = outcome.Structured.Length > 0 ? UntrustedJson.Sanitize(outcome.Structured) : null;
+        var blocks = outcome.Blocks.Take(MaxBlocks).Select(ContentBlocks.Sanitize).OfType<ContentBlock>().ToList();
+        var isComplete = blocks.Count == outcome.Blocks.Count && (structured is not null || outcome.Structured.Length == 0);
+        return new ToolRunResult(
+            outcome.Ok,
+            outcome.Content,
+            structured,
+            outcome.Ok ? null
+                : outcome.Error.Length > 0 ? Truncation.ToLength(outcome.Error, MaxMessageLength)
+                : ErrorCodes.ToolFailed
+        )
+        {
+            Blocks = blocks,
+            TruncationNote =
+                outcome.LeftOut.Length > 0 ? Truncation.ToLength(outcome.LeftOut, MaxMessageLength)
+                : isComplete ? null
+                : "Parts of the provider's result could not be parsed.",
+        };
+    }
+
+    /// <summary>Converts the result to its wire format.</summary>
+    /// <param name="duration">The duration of the run.</param>
+    public ToolOutcome ToOutcome(TimeSpan duration) =>
+        new()
+        {
+            Ok = Ok,
+            Content = Content,
+            Structured = Structured ?? "",
+            Error = Error ?? "",
+            Blocks = { Blocks },
+            LeftOut = TruncationNote ?? "",
+            DurationUs = (ulong)duration.TotalMicroseconds,
+        };
+
+    private static ToolRunResult Truncate(ToolRunResult run)
+    {
+        if (run.Blocks.Count == 0 && Encoding.UTF8.GetByteCount(run.Content) <= ToolLimits.MaxResultBytes - Encoding.UTF8.GetByteCount(run.Structured ?? ""))
+        {
+            return run;
+        }
+
+        var (remainingBytes, omitted) = (ToolLimits.MaxResultBytes, new List<string>());
+        var content = Truncation.ToBytes(run.Content, remainingBytes);
+        remainingBytes -= Encoding.UTF8.GetByteCount(content);
+        if (content.Length < run.Content.Length)
+        {
+            omitted.Add($"the text after the first {content.Length} of {run.Content.Length} characters");
+        }
+
+        // Keep images and files first, because some servers repeat them in the structured result. Keep text blocks last, because the content already has their
+        // text.
+        var isText = run.Blocks.ToLookup(ContentBlocks.IsPlainText);
+        var files = isText[false].Take(MaxBlocks).Where(b => TryReserve(b.CalculateSize())).ToList();
+        var structured = run.Structured is { } json && TryReserve(Encoding.UTF8.GetByteCount(json)) ? json : null;
+        var texts = isText[true].Take(MaxBlocks - files.Count).Where(b => TryReserve(b.CalculateSize())).ToList();
+        var retained = files.Concat(texts).ToHashSet<object>(ReferenceEqualityComparer.Instance);
+        if (retained.Count == run.Blocks.Count || !isText[false].Any())
+        {
+            // A text-only result does not need blocks.
+            run = run with { Blocks = retained.Count == run.Blocks.Count ? run.Blocks : [] };
+        }
+        else
+        {
+            omitted.AddRange(run.Blocks.Where(b => !retained.Contains(b)).Select(ContentBlocks.Describe));
+            run = run with { Blocks = [.. run.Blocks.Where(retained.Contains)] };
+        }
+
+        // Do not append a note to the text if only the structured result is dropped. The text may be the same JSON.
+        var appendNote = omitted.Count > 0;
+        if (structured != run.Structured)
+        {
+            omitted.Add($"the structured result of {run.Structured!.Length} characters");
+        }
+
+        if (omitted.Count == 0)
+        {
+            return run;
+        }
+
+        var names = string.Join("; ", omitted.Take(MaxListedOmissions)) + (omitted.Count > MaxListedOmissions ? $"; {omitted.Count - MaxListedOmissions} more" : "");
+        var truncationNote = $"The result exceeds the limit of {ToolLimits.MaxResultBytes} bytes or {MaxBlocks} blocks. Omitted: {names}. Request less data per call.";
+        return run with { Content = appendNote ? $"{content}\n[{truncationNote}]" : content, Structured = structured, TruncationNote = truncationNote };
+
+        bool TryReserve(int bytes)
+        {
+            var fits = bytes <= remainingBytes;
+            remainingBytes -= fits ? bytes : 0;
+            return fits;
+        }
+    }
+}

@@ -1,0 +1,60 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Google.Protobuf;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Tools.Sales;
+
+/// <content>Refunds failed calls and persists the outcome of each run.</content>
+internal sealed partial class ToolSeller
+{
+    private const int MaxPersistAttempts = 60;
+    private static readonly TimeSpan PersistRetryDelay = TimeSpan.FromSeconds(5);
+
+    /// <summary>Marks a failed call as refunded. If the payer has reached the refund limit, appends the reason for the charge to the error instead.</summary>
+    private async Task<ToolOutcome> RefundAsync(CallKey call, string fingerprint, ToolOutcome failed)
+    {
+        var charged = failed.Clone();
+        charged.Error +=
+            $" The payment was not refunded: you have reached the limit of {ChannelLimits.RefundsPerWindow} refunds per day, and your payments for "
+                + $"successful calls do not cover more.";
+        var command = new ChargeCommands.Failed(new PayerKey(call.Caller), call.RequestId, failed.Error, 200, SaleResponses.ComputeHash(SaleResponses.SerializeBody(charged)))
+        {
+            Outcome = ToolResultCache.ToPaidOutcome(call, fingerprint, charged),
+        };
+        if (await AskChargesAsync(command).ConfigureAwait(false) is ChargeEnded { IsRefunded: false })
+        {
+            return charged;
+        }
+
+        failed.Refund = ByteString.CopyFromUtf8(call.RequestId);
+        return failed;
+    }
+
+    /// <summary>Persists the outcome of a run, retrying long enough to outlast a journal outage. A charge that is not recorded as served is refunded.</summary>
+    private async Task PersistOutcomeAsync(IChargeMessage command)
+    {
+        for (var attempts = 0; attempts < MaxPersistAttempts && await AskChargesAsync(command).ConfigureAwait(false) is null or Refusal; attempts++)
+        {
+            await Task.Delay(PersistRetryDelay, time).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<object?> AskChargesAsync(IChargeMessage command)
+    {
+        try
+        {
+            return await registry.Get<ActorKeys.Charges>().Ask<object>(command, AcceptTimeout).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+}

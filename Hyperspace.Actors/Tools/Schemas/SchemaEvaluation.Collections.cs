@@ -1,0 +1,169 @@
+using System.Globalization;
+using System.Text.Json;
+
+namespace Hyperspace.Actors.Tools.Schemas;
+
+/// <summary>Validates the keywords that apply to objects and arrays.</summary>
+internal sealed partial class SchemaEvaluation
+{
+    private void CheckObject(JsonElement node, JsonProperty keyword, JsonElement value, string path, List<SchemaError> errors)
+    {
+        var rule = keyword.Value;
+        switch (keyword.Name)
+        {
+            case "properties":
+                foreach (var property in rule.EnumerateObject())
+                {
+                    if (value.TryGetProperty(property.Name, out var member))
+                    {
+                        Check(property.Value, member, GetChildPath(path, property.Name), errors);
+                    }
+                }
+
+                break;
+            case "required" when rule.ValueKind == JsonValueKind.Array:
+                foreach (var name in rule.EnumerateArray().Where(n => n.ValueKind == JsonValueKind.String && !value.TryGetProperty(n.GetString()!, out _)))
+                {
+                    errors.Add(new SchemaError(GetChildPath(path, name.GetString()!), "is missing"));
+                }
+
+                break;
+            case "patternProperties":
+                foreach (var pattern in rule.EnumerateObject())
+                {
+                    foreach (var member in value.EnumerateObject().Where(m => IsMatch(pattern.Name, m.Name) == true))
+                    {
+                        Check(pattern.Value, member.Value, GetChildPath(path, member.Name), errors);
+                    }
+                }
+
+                break;
+            case "additionalProperties":
+                foreach (var member in value.EnumerateObject().Where(m => !IsDeclaredProperty(node, m.Name)))
+                {
+                    if (rule.ValueKind == JsonValueKind.False)
+                    {
+                        errors.Add(new SchemaError(GetChildPath(path, member.Name), "is not a known property"));
+                    }
+                    else
+                    {
+                        Check(rule, member.Value, GetChildPath(path, member.Name), errors);
+                    }
+                }
+
+                break;
+            case "propertyNames":
+                foreach (var member in value.EnumerateObject())
+                {
+                    Check(rule, JsonSerializer.SerializeToElement(member.Name), GetChildPath(path, member.Name), errors);
+                }
+
+                break;
+            case "minProperties" when value.GetPropertyCount() < GetLimit(rule):
+                errors.Add(new SchemaError(path, $"must have at least {rule} properties"));
+                break;
+            case "maxProperties" when value.GetPropertyCount() > GetLimit(rule):
+                errors.Add(new SchemaError(path, $"must have at most {rule} properties"));
+                break;
+            case "dependentRequired" or "dependentSchemas" or "dependencies" when rule.ValueKind == JsonValueKind.Object:
+                foreach (var dependency in rule.EnumerateObject().Where(d => value.TryGetProperty(d.Name, out _)))
+                {
+                    CheckDependency(dependency, value, path, errors);
+                }
+
+                break;
+            default:
+                break;
+        }
+    }
+
+    private void CheckDependency(JsonProperty dependency, JsonElement value, string path, List<SchemaError> errors)
+    {
+        if (dependency.Value.ValueKind != JsonValueKind.Array)
+        {
+            Check(dependency.Value, value, path, errors);
+            return;
+        }
+
+        foreach (var name in dependency.Value.EnumerateArray().Where(n => n.ValueKind == JsonValueKind.String && !value.TryGetProperty(n.GetString()!, out _)))
+        {
+            errors.Add(new SchemaError(GetChildPath(path, name.GetString()!), $"is required when '{dependency.Name}' is present"));
+        }
+    }
+
+    private void CheckArray(JsonElement node, JsonProperty keyword, JsonElement value, string path, List<SchemaError> errors)
+    {
+        var rule = keyword.Value;
+        var count = value.GetArrayLength();
+        switch (keyword.Name)
+        {
+            case "prefixItems":
+            case "items" when rule.ValueKind == JsonValueKind.Array:
+                for (var i = 0; i < Math.Min(count, rule.GetArrayLength()); i++)
+                {
+                    Check(rule[i], value[i], GetChildPath(path, i), errors);
+                }
+
+                break;
+            case "items":
+                CheckItemsFrom(node.TryGetProperty("prefixItems", out var prefix) ? prefix.GetArrayLength() : 0, rule, value, path, errors);
+                break;
+            case "additionalItems" when node.TryGetProperty("items", out var tuple) && tuple.ValueKind == JsonValueKind.Array:
+                CheckItemsFrom(tuple.GetArrayLength(), rule, value, path, errors);
+                break;
+            case "minItems" when count < GetLimit(rule):
+                errors.Add(new SchemaError(path, $"must have at least {rule} items"));
+                break;
+            case "maxItems" when count > GetLimit(rule):
+                errors.Add(new SchemaError(path, $"must have at most {rule} items"));
+                break;
+            case "uniqueItems" when rule.ValueKind == JsonValueKind.True && HasDuplicates(value):
+                errors.Add(new SchemaError(path, "must not contain duplicate items"));
+                break;
+            case "contains":
+                var results = value.EnumerateArray().Select(item => Evaluate(rule, item, path)).ToList();
+                var found = results.Count(f => f == SubschemaResult.Valid);
+                var minMatches = node.TryGetProperty("minContains", out var min) ? GetLimit(min) : 1;
+                if (found + results.Count(f => f == SubschemaResult.Indeterminate) < minMatches || (node.TryGetProperty("maxContains", out var max) && found > GetLimit(max)))
+                {
+                    errors.Add(new SchemaError(path, $"has {found} items that match 'contains', which is outside the allowed range"));
+                }
+
+                break;
+            default:
+                break;
+        }
+    }
+
+    private void CheckItemsFrom(int start, JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
+    {
+        var index = 0;
+        foreach (var item in value.EnumerateArray())
+        {
+            if (index >= start)
+            {
+                Check(rule, item, GetChildPath(path, index), errors);
+            }
+
+            index++;
+        }
+    }
+
+    private bool IsDeclaredProperty(JsonElement node, string name) =>
+        (node.TryGetProperty("properties", out var properties) && properties.TryGetProperty(name, out _))
+        || (node.TryGetProperty("patternProperties", out var patterns) && patterns.EnumerateObject().Any(p => IsMatch(p.Name, name) != false));
+
+    private static bool HasDuplicates(JsonElement array)
+    {
+        var items = array.EnumerateArray().ToArray();
+        var seen = new Dictionary<string, int>(StringComparer.Ordinal);
+        return items.Length > 1024
+            ? items.Any(item => !seen.TryAdd(item.GetRawText(), 0))
+            : items.Where((item, i) => items.Skip(i + 1).Any(other => JsonElement.DeepEquals(item, other))).Any();
+    }
+
+    private static string GetChildPath(string path, string name) =>
+        $"{path}/{Truncate(name).Replace("~", "~0", StringComparison.Ordinal).Replace("/", "~1", StringComparison.Ordinal)}";
+
+    private static string GetChildPath(string path, int index) => string.Create(CultureInfo.InvariantCulture, $"{path}/{index}");
+}
