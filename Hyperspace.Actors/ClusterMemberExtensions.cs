@@ -80,7 +80,7 @@ public static class ClusterMemberExtensions
             builder
                 .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
                 .WithSessions()
-                .WithChannels(new PayerTimeouts(), (system, _) => MemberCalls.ThroughGateway(system))
+                .WithChannels(new PayerTimeouts(), (system, _) => GatewayRpcProxy.CreateClient(system))
                 .WithTrustCopy()
                 .WithMemberTools()
         );

@@ -16,18 +16,18 @@ namespace Hyperspace.Actors.Transport;
 internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan RememberInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan SaveInterval = TimeSpan.FromMinutes(1);
 
     // An address change raises several events, so debounce them.
-    private static readonly TimeSpan MovePause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan AddressChangeDelay = TimeSpan.FromMilliseconds(500);
     private readonly ISwitch _network;
     private readonly IReadOnlyList<Multiaddr> _addresses;
     private readonly PeersFile _file;
     private readonly ILogger _logger;
-    private BootstrapBackoff _backoff = BootstrapBackoff.Start;
-    private RememberedPeers _remembered = RememberedPeers.None;
+    private BootstrapBackoff _backoff = BootstrapBackoff.Initial;
+    private RecentPeers _knownPeers = RecentPeers.None;
     private FailedDials _failed = FailedDials.None;
-    private NetworkAddressChangedEventHandler? _onMove;
+    private NetworkAddressChangedEventHandler? _onAddressChanged;
     private IDisposable? _observation;
 
     public BootstrapActor(ISwitch network, IReadOnlyList<Multiaddr> addresses, PeersFile file, ILoggerFactory loggers)
@@ -37,13 +37,13 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         _file = file;
         _logger = loggers.CreateLogger<BootstrapActor>();
         Receive<Check>(_ => DialMissing());
-        Receive<Dialled>(m =>
+        Receive<DialCompleted>(m =>
         {
-            bool isNews;
+            bool shouldLog;
             if (m.Error is null)
             {
-                (_failed, isNews) = _failed.Reached(m.Address);
-                if (isNews)
+                (_failed, shouldLog) = _failed.RecordSuccess(m.Address);
+                if (shouldLog)
                 {
                     LogReached(m.Address);
                 }
@@ -51,11 +51,11 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
                 return;
             }
 
-            _remembered = _remembered.Failed(m.Address);
+            _knownPeers = _knownPeers.RecordFailure(m.Address);
             if (_addresses.Contains(m.Address))
             {
-                (_failed, isNews) = _failed.Failed(m.Address, m.Error);
-                if (isNews)
+                (_failed, shouldLog) = _failed.RecordFailure(m.Address, m.Error);
+                if (shouldLog)
                 {
                     LogDialFailed(m.Address, m.Error);
                 }
@@ -63,15 +63,15 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         });
         Receive<RoundEnded>(m =>
         {
-            _backoff = _backoff.After(m.AllConnected);
-            Timers.StartSingleTimer(nameof(Check), Check.Instance, _backoff.Pause);
+            _backoff = _backoff.Next(m.AllConnected);
+            Timers.StartSingleTimer(nameof(Check), Check.Instance, _backoff.Delay);
         });
-        Receive<PeerConnected>(m => _remembered = _remembered.Connected(AddressesOf([m.Peer])));
-        Receive<Remember>(_ => WriteConnected());
-        Receive<Moved>(_ =>
+        Receive<PeerConnected>(m => _knownPeers = _knownPeers.RecordConnected(GetTcpAddresses([m.Peer])));
+        Receive<SavePeers>(_ => SaveConnectedPeers());
+        Receive<AddressChanged>(_ =>
         {
-            _backoff = BootstrapBackoff.Start;
-            Timers.StartSingleTimer(nameof(Check), Check.Instance, MovePause);
+            _backoff = BootstrapBackoff.Initial;
+            Timers.StartSingleTimer(nameof(Check), Check.Instance, AddressChangeDelay);
         });
     }
 
@@ -79,31 +79,31 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
     protected override void PreStart()
     {
-        _remembered = _file.Read();
+        _knownPeers = _file.Read();
         Self.Tell(Check.Instance);
-        Timers.StartPeriodicTimer(nameof(Remember), Remember.Instance, RememberInterval);
+        Timers.StartPeriodicTimer(nameof(SavePeers), SavePeers.Instance, SaveInterval);
         var self = Self;
-        _onMove = (_, _) => self.Tell(Moved.Instance);
-        NetworkChange.NetworkAddressChanged += _onMove;
+        _onAddressChanged = (_, _) => self.Tell(AddressChanged.Instance);
+        NetworkChange.NetworkAddressChanged += _onAddressChanged;
         _observation = _network.Observe(new Observer(self));
     }
 
     protected override void PostStop()
     {
-        NetworkChange.NetworkAddressChanged -= _onMove;
+        NetworkChange.NetworkAddressChanged -= _onAddressChanged;
         _observation?.Dispose();
 
         // The network stops after the actors, so its connections are still open here.
-        WriteConnected();
+        SaveConnectedPeers();
     }
 
-    private void WriteConnected()
+    private void SaveConnectedPeers()
     {
-        _remembered = _remembered.Connected(AddressesOf(_network.ConnectedPeers));
-        _file.Write(_remembered);
+        _knownPeers = _knownPeers.RecordConnected(GetTcpAddresses(_network.ConnectedPeers));
+        _file.Write(_knownPeers);
     }
 
-    private IEnumerable<Multiaddr> AddressesOf(IEnumerable<PeerId> peers) =>
+    private IEnumerable<Multiaddr> GetTcpAddresses(IEnumerable<PeerId> peers) =>
         peers.Select(peer => _network.Find(peer)?.Addresses.FirstOrDefault(IsTcp)?.WithPeer(peer)).OfType<Multiaddr>();
 
     private static bool IsTcp(Multiaddr address) => address.WithoutPeer().Components is [_, { Protocol: "tcp" }];
@@ -111,7 +111,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     private void DialMissing()
     {
         var connected = _network.ConnectedPeers.ToHashSet();
-        var missing = _addresses.Where(a => a.PeerId is not { } peer || !connected.Contains(peer)).Concat(_remembered.ToDial(connected)).Distinct().ToList();
+        var missing = _addresses.Where(a => a.PeerId is not { } peer || !connected.Contains(peer)).Concat(_knownPeers.GetAddressesToDial(connected)).Distinct().ToList();
         DialAllAsync(missing).PipeTo(Self);
     }
 
@@ -127,21 +127,21 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         return new RoundEnded(results.All(r => r.Error is null));
     }
 
-    private async Task<Dialled> DialAsync(Multiaddr address)
+    private async Task<DialCompleted> DialAsync(Multiaddr address)
     {
         using var deadline = new CancellationTokenSource(DialTimeout);
         try
         {
             await _network.DialAsync(address, deadline.Token).ConfigureAwait(false);
-            return new Dialled(address, null);
+            return new DialCompleted(address, null);
         }
         catch (OperationCanceledException)
         {
-            return new Dialled(address, $"timed out after {DialTimeout.TotalSeconds:0} s");
+            return new DialCompleted(address, $"timed out after {DialTimeout.TotalSeconds:0} s");
         }
         catch (IOException e)
         {
-            return new Dialled(address, (e.InnerException is SocketException socket ? socket.Message : e.Message).TrimEnd('.'));
+            return new DialCompleted(address, (e.InnerException is SocketException socket ? socket.Message : e.Message).TrimEnd('.'));
         }
     }
 
@@ -156,9 +156,9 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         public static readonly Check Instance = new();
     }
 
-    private sealed record Moved
+    private sealed record AddressChanged
     {
-        public static readonly Moved Instance = new();
+        public static readonly AddressChanged Instance = new();
     }
 
     private sealed record PeerConnected(PeerId Peer);
@@ -173,12 +173,12 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         }
     }
 
-    private sealed record Remember
+    private sealed record SavePeers
     {
-        public static readonly Remember Instance = new();
+        public static readonly SavePeers Instance = new();
     }
 
-    private sealed record Dialled(Multiaddr Address, string? Error);
+    private sealed record DialCompleted(Multiaddr Address, string? Error);
 
     private sealed record RoundEnded(bool AllConnected);
 }
@@ -186,17 +186,17 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 /// <summary>
 /// The delay between checks of the bootstrap peers. The delay doubles from 1 s to 60 s while any peer is unreachable, and is 10 s while all are connected.
 /// </summary>
-/// <param name="Pause">The delay before the next check.</param>
+/// <param name="Delay">The delay before the next check.</param>
 /// <param name="Failures">The number of consecutive rounds in which a dial failed.</param>
-internal sealed record BootstrapBackoff(TimeSpan Pause, int Failures)
+internal sealed record BootstrapBackoff(TimeSpan Delay, int Failures)
 {
-    private static readonly TimeSpan Steady = TimeSpan.FromSeconds(10);
-    private const double LongestSeconds = 60;
+    private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(10);
+    private const double MaxDelaySeconds = 60;
 
-    public static BootstrapBackoff Start { get; } = new(TimeSpan.Zero, 0);
+    public static BootstrapBackoff Initial { get; } = new(TimeSpan.Zero, 0);
 
-    public BootstrapBackoff After(bool allConnected) =>
+    public BootstrapBackoff Next(bool allConnected) =>
         allConnected
-            ? new BootstrapBackoff(Steady, 0)
-            : new BootstrapBackoff(TimeSpan.FromSeconds(Math.Min(LongestSeconds, Math.Pow(2, Math.Min(Failures, 10)))), Failures + 1);
+            ? new BootstrapBackoff(SteadyInterval, 0)
+            : new BootstrapBackoff(TimeSpan.FromSeconds(Math.Min(MaxDelaySeconds, Math.Pow(2, Math.Min(Failures, 10)))), Failures + 1);
 }

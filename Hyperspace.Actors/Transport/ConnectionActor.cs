@@ -17,10 +17,10 @@ internal sealed class ConnectionActor : HandlerActor
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(15);
     private readonly ISwitch _network;
-    private readonly Assignments _dials = new(Context.Self, Context.GetLogger(), TransportLimits.Dials, TransportLimits.WaitingDials);
+    private readonly BoundedRequestQueue _dials = new(Context.Self, Context.GetLogger(), TransportLimits.MaxConcurrentDials, TransportLimits.MaxQueuedDials);
     private readonly HashSet<IActorRef> _subscribers = [];
     private readonly Observer _observer = new(Context.Self);
-    private ImmutableDictionary<PeerId, PeerRecord> _told = ImmutableDictionary<PeerId, PeerRecord>.Empty;
+    private ImmutableDictionary<PeerId, PeerRecord> _publishedPeers = ImmutableDictionary<PeerId, PeerRecord>.Empty;
     private IDisposable? _observation;
 
     public ConnectionActor(ISwitch network)
@@ -38,7 +38,7 @@ internal sealed class ConnectionActor : HandlerActor
                 Context.Watch(Sender);
             }
 
-            Sender.Tell(new ConnectionsSubscribed(Describe(_told)));
+            Sender.Tell(new ConnectionsSubscribed(Describe(_publishedPeers)));
         });
         Receive<ConnectionCommands.Unsubscribe>(_ =>
         {
@@ -46,7 +46,7 @@ internal sealed class ConnectionActor : HandlerActor
             Context.Unwatch(Sender);
         });
         Receive<Terminated>(m => _subscribers.Remove(m.ActorRef));
-        Receive<Assignments.Ended>(_dials.Finish);
+        Receive<BoundedRequestQueue.RequestCompleted>(_dials.Complete);
         Receive<Changed>(_ => PublishChanges());
     }
 
@@ -61,7 +61,7 @@ internal sealed class ConnectionActor : HandlerActor
     protected override void PostStop()
     {
         _observation?.Dispose();
-        _dials.Abandon();
+        _dials.CancelAll();
     }
 
     private void Dial(ConnectionCommands.Dial command)
@@ -72,7 +72,7 @@ internal sealed class ConnectionActor : HandlerActor
             return;
         }
 
-        _dials.Take(Sender, DialTimeout, async stop =>
+        _dials.Submit(Sender, DialTimeout, async stop =>
         {
             try
             {
@@ -93,7 +93,7 @@ internal sealed class ConnectionActor : HandlerActor
             return;
         }
 
-        _dials.Take(Sender, DialTimeout, async stop =>
+        _dials.Submit(Sender, DialTimeout, async stop =>
         {
             await _network.DisconnectAsync(peer).WaitAsync(stop).ConfigureAwait(false);
             return new Closed(command.PeerId);
@@ -102,31 +102,31 @@ internal sealed class ConnectionActor : HandlerActor
 
     private void PublishChanges()
     {
-        var (before, now) = (_told, _observer.TakeNews());
-        _told = now;
+        var (before, now) = (_publishedPeers, _observer.TakeSnapshot());
+        _publishedPeers = now;
         foreach (var (peer, record) in now)
         {
             if (!before.TryGetValue(peer, out var known))
             {
-                TellAll(new PeerUp(Describe(record)));
+                NotifySubscribers(new PeerUp(Describe(record)));
             }
             else if (!ReferenceEquals(known, record))
             {
-                TellAll(new PeerChanged(Describe(record)));
+                NotifySubscribers(new PeerChanged(Describe(record)));
             }
         }
 
         foreach (var peer in before.Keys.Where(p => !now.ContainsKey(p)))
         {
-            TellAll(new PeerDown(peer.ToString()));
+            NotifySubscribers(new PeerDown(peer.ToString()));
         }
     }
 
-    private void TellAll(object news)
+    private void NotifySubscribers(object notification)
     {
         foreach (var subscriber in _subscribers)
         {
-            subscriber.Tell(news);
+            subscriber.Tell(notification);
         }
     }
 
@@ -148,7 +148,7 @@ internal sealed class ConnectionActor : HandlerActor
     {
         private readonly Lock _gate = new();
         private ImmutableDictionary<PeerId, PeerRecord> _peers = ImmutableDictionary<PeerId, PeerRecord>.Empty;
-        private bool _waiting;
+        private bool _isNotificationPending;
 
         public ImmutableDictionary<PeerId, PeerRecord> Peers
         {
@@ -161,11 +161,11 @@ internal sealed class ConnectionActor : HandlerActor
             }
         }
 
-        public ImmutableDictionary<PeerId, PeerRecord> TakeNews()
+        public ImmutableDictionary<PeerId, PeerRecord> TakeSnapshot()
         {
             lock (_gate)
             {
-                _waiting = false;
+                _isNotificationPending = false;
                 return _peers;
             }
         }
@@ -181,12 +181,12 @@ internal sealed class ConnectionActor : HandlerActor
             lock (_gate)
             {
                 _peers = change(_peers);
-                if (_waiting)
+                if (_isNotificationPending)
                 {
                     return;
                 }
 
-                _waiting = true;
+                _isNotificationPending = true;
             }
 
             actor.Tell(Changed.Instance);

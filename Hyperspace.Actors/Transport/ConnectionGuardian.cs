@@ -23,20 +23,20 @@ internal sealed class ConnectionGuardian : Guardian
                 Context.Watch(Sender);
             }
 
-            PassIfRunning(m);
+            ForwardIfRunning(m);
         });
         Receive<ConnectionCommands.Unsubscribe>(m =>
         {
             _subscribers.Remove(Sender);
             Context.Unwatch(Sender);
-            PassIfRunning(m);
+            ForwardIfRunning(m);
         });
-        Receive<ConnectionCommands.Dial>(Pass);
-        Receive<ConnectionCommands.Close>(Pass);
-        Receive<ConnectionCommands.List>(Pass);
+        Receive<ConnectionCommands.Dial>(ForwardToChild);
+        Receive<ConnectionCommands.Close>(ForwardToChild);
+        Receive<ConnectionCommands.List>(ForwardToChild);
     }
 
-    protected override void Resume(IActorRef child)
+    protected override void RestoreState(IActorRef child)
     {
         foreach (var subscriber in _subscribers)
         {
@@ -44,5 +44,5 @@ internal sealed class ConnectionGuardian : Guardian
         }
     }
 
-    protected override void Gone(IActorRef watched) => _subscribers.Remove(watched);
+    protected override void OnWatchedTerminated(IActorRef watched) => _subscribers.Remove(watched);
 }

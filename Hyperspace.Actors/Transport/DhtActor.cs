@@ -18,9 +18,9 @@ internal sealed class DhtActor : HandlerActor
     private const int MaxKeyBytes = 512;
     private const int MaxValueBytes = 128 * 1024;
     private const int MaxProviders = 256;
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(60);
     private readonly IContentRouting _routing;
-    private readonly Assignments _queries = new(Context.Self, Context.GetLogger(), TransportLimits.DhtQueries, TransportLimits.WaitingDhtQueries);
+    private readonly BoundedRequestQueue _queries = new(Context.Self, Context.GetLogger(), TransportLimits.MaxConcurrentDhtQueries, TransportLimits.MaxQueuedDhtQueries);
 
     public DhtActor(IContentRouting routing)
     {
@@ -54,7 +54,7 @@ internal sealed class DhtActor : HandlerActor
                 (await _routing.GetValueAsync(m.Key, stop).ConfigureAwait(false))?.ToArray()
             ))
         );
-        Receive<Assignments.Ended>(_queries.Finish);
+        Receive<BoundedRequestQueue.RequestCompleted>(_queries.Complete);
     }
 
     protected override void PostRestart(Exception reason)
@@ -63,12 +63,12 @@ internal sealed class DhtActor : HandlerActor
         Context.Parent.Tell(Guardian.Restarted.Instance);
     }
 
-    protected override void PostStop() => _queries.Abandon();
+    protected override void PostStop() => _queries.CancelAll();
 
     private void FindPeer(DhtCommands.FindPeer command)
     {
-        var known = PeerId.TryParse(command.PeerId, out var peer);
-        Query(known, "Invalid peer id: expected a value such as 12D3KooW….", async stop =>
+        var isValid = PeerId.TryParse(command.PeerId, out var peer);
+        Query(isValid, "Invalid peer id: expected a value such as 12D3KooW….", async stop =>
             await _routing.FindPeerAsync(peer!, stop).ConfigureAwait(false) is { } found ? Describe(found) : new DhtPeer(command.PeerId, [])
         );
     }
@@ -84,15 +84,15 @@ internal sealed class DhtActor : HandlerActor
         return new DhtProviders(found);
     }
 
-    private void Query(bool acceptable, string rule, Func<CancellationToken, Task<object>> query)
+    private void Query(bool isValid, string errorMessage, Func<CancellationToken, Task<object>> query)
     {
-        if (acceptable)
+        if (isValid)
         {
-            _queries.Take(Sender, Deadline, query);
+            _queries.Submit(Sender, QueryTimeout, query);
         }
         else
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, rule));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, errorMessage));
         }
     }
 

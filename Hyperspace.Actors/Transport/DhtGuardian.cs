@@ -15,13 +15,13 @@ internal sealed class DhtGuardian : Guardian
     public DhtGuardian(IContentRouting routing, ILoggerFactory loggers)
         : base(ActorProps.Create(() => new DhtActor(routing)), loggers.CreateLogger<DhtGuardian>())
     {
-        Receive<DhtCommands.FindPeer>(Pass);
-        Receive<DhtCommands.FindProviders>(Pass);
-        Receive<DhtCommands.Provide>(Pass);
-        Receive<DhtCommands.Unprovide>(Pass);
-        Receive<DhtCommands.Put>(Pass);
-        Receive<DhtCommands.Get>(Pass);
+        Receive<DhtCommands.FindPeer>(ForwardToChild);
+        Receive<DhtCommands.FindProviders>(ForwardToChild);
+        Receive<DhtCommands.Provide>(ForwardToChild);
+        Receive<DhtCommands.Unprovide>(ForwardToChild);
+        Receive<DhtCommands.Put>(ForwardToChild);
+        Receive<DhtCommands.Get>(ForwardToChild);
     }
 
-    protected override void Resume(IActorRef child) { }
+    protected override void RestoreState(IActorRef child) { }
 }

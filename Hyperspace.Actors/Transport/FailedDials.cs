@@ -11,13 +11,13 @@ internal sealed record FailedDials(ImmutableDictionary<Multiaddr, (string Reason
     public static readonly FailedDials None = new(ImmutableDictionary<Multiaddr, (string, int)>.Empty);
 
     /// <summary>Records a failed dial. <c>IsNews</c> is true if the failure should be logged.</summary>
-    public (FailedDials Next, bool IsNews) Failed(Multiaddr address, string reason)
+    public (FailedDials Next, bool IsNews) RecordFailure(Multiaddr address, string reason)
     {
         var times = ByAddress.TryGetValue(address, out var last) && last.Reason == reason ? last.Times + 1 : 1;
         return (new FailedDials(ByAddress.SetItem(address, (reason, times))), times == 1 || (times >= 8 && int.IsPow2(times)));
     }
 
     /// <summary>Records a successful dial. <c>IsNews</c> is true if the previous dial failed.</summary>
-    public (FailedDials Next, bool IsNews) Reached(Multiaddr address) =>
+    public (FailedDials Next, bool IsNews) RecordSuccess(Multiaddr address) =>
         ByAddress.ContainsKey(address) ? (new FailedDials(ByAddress.Remove(address)), true) : (this, false);
 }

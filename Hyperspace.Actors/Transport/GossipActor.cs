@@ -10,12 +10,12 @@ namespace Hyperspace.Actors.Transport;
 
 /// <summary>
 /// Exposes gossip topics to actors, supervised by <see cref="GossipGuardian"/>. The actor publishes messages and delivers each received message to the topic's
-/// subscribers. Gossip is best effort, so messages are dropped and counted while a subscriber's mailbox holds <see cref="TransportLimits.WaitingMessages"/> or
+/// subscribers. Gossip is best effort, so messages are dropped and counted while a subscriber's mailbox holds <see cref="TransportLimits.MaxQueuedMessages"/> or
 /// more.
 /// </summary>
 internal sealed partial class GossipActor : HandlerActor, IWithTimers
 {
-    private static readonly TimeSpan CountInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DropReportInterval = TimeSpan.FromSeconds(10);
 
     private readonly IPubSub _pubSub;
     private readonly Dictionary<string, Subscription> _topics = new(StringComparer.Ordinal);
@@ -38,12 +38,12 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
                 Leave(topic, m.ActorRef);
             }
         });
-        Receive<Count>(_ => ReportDropped());
+        Receive<ReportDrops>(_ => ReportDropped());
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Count), Count.Instance, CountInterval);
+    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(ReportDrops), ReportDrops.Instance, DropReportInterval);
 
     protected override void PostRestart(Exception reason)
     {
@@ -63,12 +63,12 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
 
     private void Publish(GossipCommands.Publish command)
     {
-        if (_topics.TryGetValue(command.Topic, out var subscription) && subscription.WithOwn.Count > 0)
+        if (_topics.TryGetValue(command.Topic, out var subscription) && subscription.LocalEchoSubscribers.Count > 0)
         {
-            var own = new GossipReceived(command.Topic, "", command.Data);
-            foreach (var subscriber in subscription.WithOwn)
+            var localMessage = new GossipReceived(command.Topic, "", command.Data);
+            foreach (var subscriber in subscription.LocalEchoSubscribers)
             {
-                subscriber.Tell(own);
+                subscriber.Tell(localMessage);
             }
         }
 
@@ -97,9 +97,9 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
     {
         if (!_topics.TryGetValue(command.Topic, out var subscription))
         {
-            var (self, made) = (Self, new Subscription());
-            subscription = made;
-            subscription.Handle = _pubSub.Subscribe(command.Topic, message => Deliver(message, made.Subscribers, self));
+            var (self, created) = (Self, new Subscription());
+            subscription = created;
+            subscription.Handle = _pubSub.Subscribe(command.Topic, message => Deliver(message, created.Subscribers, self));
             _topics.Add(command.Topic, subscription);
         }
 
@@ -111,7 +111,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
 
         if (command.IncludeLocal)
         {
-            subscription.WithOwn.Add(Sender);
+            subscription.LocalEchoSubscribers.Add(Sender);
         }
 
         Sender.Tell(new GossipSubscribed(command.Topic));
@@ -122,7 +122,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
         if (_topics.TryGetValue(topic, out var subscription) && subscription.Subscribers.Contains(subscriber))
         {
             subscription.Subscribers = subscription.Subscribers.Remove(subscriber);
-            subscription.WithOwn.Remove(subscriber);
+            subscription.LocalEchoSubscribers.Remove(subscriber);
             if (subscription.Subscribers.Count == 0)
             {
                 subscription.Handle?.Dispose();
@@ -142,7 +142,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
         var received = new GossipReceived(message.Topic, message.Author.ToString(), message.Data.ToArray()) { Record = message.ValidatorData };
         foreach (var subscriber in subscribers)
         {
-            if (IsBehind(subscriber))
+            if (IsMailboxFull(subscriber))
             {
                 Interlocked.Increment(ref _dropped);
             }
@@ -154,7 +154,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
     }
 
     /// <summary>Returns whether a subscriber's mailbox is full. The limit bounds the memory of a slow subscriber without affecting other subscribers.</summary>
-    private static bool IsBehind(IActorRef subscriber) => subscriber is ActorRefWithCell { Underlying.NumberOfMessages: >= TransportLimits.WaitingMessages };
+    private static bool IsMailboxFull(IActorRef subscriber) => subscriber is ActorRefWithCell { Underlying.NumberOfMessages: >= TransportLimits.MaxQueuedMessages };
 
     private void ReportDropped()
     {
@@ -173,9 +173,9 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
     )]
     private partial void LogDropped(long count, long total);
 
-    private sealed record Count
+    private sealed record ReportDrops
     {
-        public static readonly Count Instance = new();
+        public static readonly ReportDrops Instance = new();
     }
 
     private sealed class Subscription
@@ -192,6 +192,6 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
         }
 
         /// <summary>The subscribers that also receive messages published by this peer.</summary>
-        public HashSet<IActorRef> WithOwn { get; } = [];
+        public HashSet<IActorRef> LocalEchoSubscribers { get; } = [];
     }
 }

@@ -21,7 +21,7 @@ internal sealed class GossipGuardian : Guardian
     {
         Receive<GossipCommands.Subscribe>(m =>
         {
-            if (IsRefused(m.Topic))
+            if (RejectIfInvalid(m.Topic))
             {
                 return;
             }
@@ -31,24 +31,24 @@ internal sealed class GossipGuardian : Guardian
                 Context.Watch(Sender);
             }
 
-            PassIfRunning(m);
+            ForwardIfRunning(m);
         });
         Receive<GossipCommands.Unsubscribe>(m =>
         {
             _subscriptions.RemoveWhere(s => s.Command.Topic == m.Topic && s.Subscriber.Equals(Sender));
             UnwatchIfDone(Sender);
-            PassIfRunning(m);
+            ForwardIfRunning(m);
         });
         Receive<GossipCommands.Publish>(m =>
         {
-            if (!IsRefused(m.Topic))
+            if (!RejectIfInvalid(m.Topic))
             {
-                Pass(m);
+                ForwardToChild(m);
             }
         });
     }
 
-    protected override void Resume(IActorRef child)
+    protected override void RestoreState(IActorRef child)
     {
         foreach (var (command, subscriber) in _subscriptions)
         {
@@ -56,9 +56,9 @@ internal sealed class GossipGuardian : Guardian
         }
     }
 
-    protected override void Gone(IActorRef watched) => _subscriptions.RemoveWhere(s => s.Subscriber.Equals(watched));
+    protected override void OnWatchedTerminated(IActorRef watched) => _subscriptions.RemoveWhere(s => s.Subscriber.Equals(watched));
 
-    private bool IsRefused(string topic)
+    private bool RejectIfInvalid(string topic)
     {
         if (topic.Length is > 0 and <= MaxTopicLength)
         {

@@ -12,8 +12,8 @@ namespace Hyperspace.Actors.Transport;
 internal abstract partial class Guardian : HandlerActor, IWithTimers
 {
     private const int MaxRestarts = 10;
-    private static readonly TimeSpan RestartsWithin = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RestartWindow = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RecreateDelay = TimeSpan.FromMilliseconds(200);
     private readonly Props _props;
     private readonly ILogger _logger;
     private IActorRef? _child;
@@ -28,23 +28,23 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
             {
                 LogStopped(Self.Path.Name);
                 _child = null;
-                Timers.StartSingleTimer(nameof(Renew), Renew.Instance, Pause);
+                Timers.StartSingleTimer(nameof(RecreateChild), RecreateChild.Instance, RecreateDelay);
             }
             else
             {
-                Gone(m.ActorRef);
+                OnWatchedTerminated(m.ActorRef);
             }
         });
-        Receive<HealthProbe>(Pass);
-        Receive<Renew>(_ =>
+        Receive<HealthProbe>(ForwardToChild);
+        Receive<RecreateChild>(_ =>
         {
             Start();
-            Resume(_child!);
+            RestoreState(_child!);
         });
         Receive<Restarted>(_ =>
         {
             LogStopped(Self.Path.Name);
-            Resume(Sender);
+            RestoreState(Sender);
         });
     }
 
@@ -53,16 +53,16 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
     protected override void PreStart() => Start();
 
     // A child that crashes repeatedly is stopped, then recreated after a delay.
-    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(MaxRestarts, RestartsWithin, _ => Directive.Restart);
+    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(MaxRestarts, RestartWindow, _ => Directive.Restart);
 
     /// <summary>Sends the retained state to a restarted or recreated child.</summary>
-    protected abstract void Resume(IActorRef child);
+    protected abstract void RestoreState(IActorRef child);
 
     /// <summary>Called when a watched actor other than the child terminates.</summary>
-    protected virtual void Gone(IActorRef watched) { }
+    protected virtual void OnWatchedTerminated(IActorRef watched) { }
 
     /// <summary>Forwards a command to the child, or replies with a refusal if the child is not running.</summary>
-    protected void Pass(object command)
+    protected void ForwardToChild(object command)
     {
         if (_child is not null)
         {
@@ -74,8 +74,8 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Forwards a command if the child is running. Use this method for commands that <see cref="Resume"/> would otherwise replay.</summary>
-    protected void PassIfRunning(object command) => _child?.Forward(command);
+    /// <summary>Forwards a command if the child is running. Use this method for commands that <see cref="RestoreState"/> would otherwise replay.</summary>
+    protected void ForwardIfRunning(object command) => _child?.Forward(command);
 
     private void Start() => _child = Context.Watch(Context.ActorOf(_props));
 
@@ -89,8 +89,8 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
         public static readonly Restarted Instance = new();
     }
 
-    private sealed record Renew
+    private sealed record RecreateChild
     {
-        public static readonly Renew Instance = new();
+        public static readonly RecreateChild Instance = new();
     }
 }

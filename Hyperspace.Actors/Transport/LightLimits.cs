@@ -10,8 +10,8 @@ internal static class LightLimits
     public const int LowWater = 32;
 
     /// <summary>The light profile's value for <c>SwitchLimits.MaxKnownPeers</c>.</summary>
-    public const int KnownPeers = 1024;
+    public const int MaxKnownPeers = 1024;
 
     /// <summary>The light profile's value for <c>GossipSubLimits.MaxHistoryBytes</c>. A light peer forwards few messages.</summary>
-    public const long HistoryBytes = 8 << 20;
+    public const long MaxHistoryBytes = 8 << 20;
 }

@@ -13,7 +13,7 @@ internal static class LightNetwork
     /// Returns the GossipSub parameters for a profile. A light peer has two neighbors per mesh instead of six, so it receives each message about twice and
     /// forwards it at most once.
     /// </summary>
-    public static GossipSubParameters GossipOf(PeerProfile profile) =>
+    public static GossipSubParameters GetGossipParameters(PeerProfile profile) =>
         profile != PeerProfile.Light
             ? new GossipSubParameters()
             : new GossipSubParameters
@@ -24,17 +24,17 @@ internal static class LightNetwork
                 Dlazy = 2,
                 Dscore = 1,
                 Dout = 1,
-                MaxHistoryBytes = LightLimits.HistoryBytes,
+                MaxHistoryBytes = LightLimits.MaxHistoryBytes,
             };
 
     /// <summary>Returns the switch options, with lower connection limits for the light profile.</summary>
-    public static SwitchOptions Limit(SwitchOptions options, PeerProfile profile) =>
+    public static SwitchOptions ApplyConnectionLimits(SwitchOptions options, PeerProfile profile) =>
         profile != PeerProfile.Light
             ? options
             : options with
             {
                 HighWater = LightLimits.HighWater,
                 LowWater = LightLimits.LowWater,
-                MaxKnownPeers = LightLimits.KnownPeers,
+                MaxKnownPeers = LightLimits.MaxKnownPeers,
             };
 }

@@ -17,14 +17,14 @@ namespace Hyperspace.Actors.Transport;
 /// <param name="PubSub">The gossip mesh.</param>
 /// <param name="Routing">The DHT.</param>
 /// <param name="Rpc">The service for direct RPC calls.</param>
-/// <param name="Reach">The services that make this peer reachable by other peers.</param>
-internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSub, KademliaService Routing, RpcService Rpc, PeerReach Reach) : IAsyncDisposable
+/// <param name="Reachability">The services that make this peer reachable by other peers.</param>
+internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSub, KademliaService Routing, RpcService Rpc, PeerReachability Reachability) : IAsyncDisposable
 {
     /// <summary>The validators that every peer in the network must apply identically: by namespace for DHT records, and by topic prefix for gossip.</summary>
     public sealed record Validators(IReadOnlyDictionary<string, IRecordValidator> Records, IReadOnlyDictionary<string, TopicValidator> Topics);
 
     // Trace only tool calls. Synchronization traffic would flood the trace collector.
-    private static readonly HashSet<string> Traced = [RpcMethods.ToolInvoke, RpcMethods.ToolStream];
+    private static readonly HashSet<string> TracedMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream];
 
     public static NetworkProtocols Create(
         Libp2pSwitch network,
@@ -40,7 +40,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             identity.Keys,
             new GossipSubOptions
             {
-                Parameters = LightNetwork.GossipOf(options.Profile),
+                Parameters = LightNetwork.GetGossipParameters(options.Profile),
                 TimeProvider = time,
                 Logger = loggers.CreateLogger<GossipSubService>(),
             }
@@ -60,14 +60,14 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             new PingService(network, time),
             pubSub,
             new KademliaService(network, kademlia, time, store: new RoutingTableFile(options.DataDirectory), logger: loggers.CreateLogger<KademliaService>()),
-            new RpcService(network, new RpcOptions { RootTraceMethods = Traced }, time, loggers.CreateLogger<RpcService>()),
-            new PeerReach(network, options, identity.Keys, time, loggers)
+            new RpcService(network, new RpcOptions { RootTraceMethods = TracedMethods }, time, loggers.CreateLogger<RpcService>()),
+            new PeerReachability(network, options, identity.Keys, time, loggers)
         );
     }
 
     public async ValueTask DisposeAsync()
     {
-        await Reach.DisposeAsync().ConfigureAwait(false);
+        await Reachability.DisposeAsync().ConfigureAwait(false);
         await Rpc.DisposeAsync().ConfigureAwait(false);
         await Routing.DisposeAsync().ConfigureAwait(false);
         await PubSub.DisposeAsync().ConfigureAwait(false);

@@ -12,7 +12,7 @@ internal sealed class NetworkService(Libp2pSwitch network, NetworkProtocols prot
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         await network.StartAsync(cancellationToken).ConfigureAwait(false);
-        protocols.Reach.Start();
+        protocols.Reachability.Start();
     }
 
     public async Task StopAsync(CancellationToken cancellationToken)

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Stores <see cref="RememberedPeers"/> in the data directory. Storage is best effort, because a peer can run without the file.</summary>
+/// <summary>Stores <see cref="RecentPeers"/> in the data directory. Storage is best effort, because a peer can run without the file.</summary>
 internal sealed partial class PeersFile(string dataDirectory, ILoggerFactory loggers)
 {
     /// <summary>The name of the text file, which contains one multiaddr per line.</summary>
@@ -14,28 +14,28 @@ internal sealed partial class PeersFile(string dataDirectory, ILoggerFactory log
     private readonly ILogger _logger = loggers.CreateLogger<PeersFile>();
     private string _written = "";
 
-    public RememberedPeers Read()
+    public RecentPeers Read()
     {
         try
         {
             using var file = File.OpenRead(_path);
-            var bytes = new byte[Math.Min(file.Length, RememberedPeers.MaxBytes)];
+            var bytes = new byte[Math.Min(file.Length, RecentPeers.MaxBytes)];
             var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-            return RememberedPeers.Parse(_written = Encoding.UTF8.GetString(bytes, 0, length));
+            return RecentPeers.Parse(_written = Encoding.UTF8.GetString(bytes, 0, length));
         }
         catch (FileNotFoundException)
         {
-            return RememberedPeers.None;
+            return RecentPeers.None;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             LogFailed("read", _path, e.Message);
-            return RememberedPeers.None;
+            return RecentPeers.None;
         }
     }
 
     /// <summary>Writes the peers to the file if they have changed.</summary>
-    public void Write(RememberedPeers peers)
+    public void Write(RecentPeers peers)
     {
         var text = peers.ToText();
         if (text == _written || (_written.Length == 0 && !peers.Addresses.Any()))

@@ -35,7 +35,7 @@ public static class TransportExtensions
     )
     {
         services.AddSingleton(s => new Libp2pSwitch(
-            LightNetwork.Limit(
+            LightNetwork.ApplyConnectionLimits(
                 new SwitchOptions
                 {
                     KeyPair = s.GetRequiredService<PeerIdentity>().Keys,
@@ -65,7 +65,7 @@ public static class TransportExtensions
         services.AddSingleton<IContentRouting>(s => s.GetRequiredService<NetworkProtocols>().Routing);
         services.AddSingleton<IRpc>(s => s.GetRequiredService<NetworkProtocols>().Rpc);
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Ping);
-        services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Reach.AutoNat);
+        services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Reachability.AutoNat);
         services.AddHostedService<NetworkService>();
         return services;
     }
@@ -86,7 +86,7 @@ public static class TransportExtensions
                 registry.Register<ActorKeys.Dht>(system.ActorOf(ActorProps.Create(() => new DhtGuardian(routing, loggers)), "dht"));
                 if (PeerCluster.For(system) is { } cluster)
                 {
-                    MemberCalls.Serve(cluster, resolver.GetService<IRpc>());
+                    GatewayRpcProxy.Serve(cluster, resolver.GetService<IRpc>());
                 }
             }
         );

@@ -4,17 +4,17 @@ namespace Hyperspace.Actors.Transport;
 internal static class TransportLimits
 {
     /// <summary>The maximum number of concurrent dials. Each dial holds a socket for up to 15 seconds.</summary>
-    public const int Dials = 32;
+    public const int MaxConcurrentDials = 32;
 
     /// <summary>The maximum number of queued dials. Further dials fail with RATE_LIMITED.</summary>
-    public const int WaitingDials = 128;
+    public const int MaxQueuedDials = 128;
 
     /// <summary>The maximum number of concurrent DHT queries. Each query contacts up to ten peers at a time.</summary>
-    public const int DhtQueries = 32;
+    public const int MaxConcurrentDhtQueries = 32;
 
     /// <summary>The maximum number of queued DHT queries. Further queries fail with RATE_LIMITED.</summary>
-    public const int WaitingDhtQueries = 256;
+    public const int MaxQueuedDhtQueries = 256;
 
     /// <summary>The maximum number of gossip messages queued for one subscriber. Further messages are dropped, because gossip is best effort.</summary>
-    public const int WaitingMessages = 8192;
+    public const int MaxQueuedMessages = 8192;
 }

@@ -121,7 +121,7 @@ public class LogLineFormatterTests
         var (address, failed, loggedAttempts) = (Multiaddr.Parse("/ip4/127.0.0.1/tcp/1"), FailedDials.None, new List<int>());
         for (var times = 1; times <= 20; times++)
         {
-            (failed, var isNews) = failed.Failed(address, "refused");
+            (failed, var isNews) = failed.RecordFailure(address, "refused");
             if (isNews)
             {
                 loggedAttempts.Add(times);
@@ -129,10 +129,10 @@ public class LogLineFormatterTests
         }
 
         Assert.Equal([1, 8, 16], loggedAttempts);
-        Assert.True(failed.Failed(address, "no answer").IsNews);
-        (failed, var isReached) = failed.Reached(address);
+        Assert.True(failed.RecordFailure(address, "no answer").IsNews);
+        (failed, var isReached) = failed.RecordSuccess(address);
         Assert.True(isReached);
-        Assert.False(failed.Reached(address).IsNews);
+        Assert.False(failed.RecordSuccess(address).IsNews);
     }
 
     private static string Write(

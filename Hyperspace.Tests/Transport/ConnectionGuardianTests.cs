@@ -73,7 +73,7 @@ public class ConnectionGuardianTests : LongTimeoutTestKit
     {
         var network = new StuckSwitch();
         var connections = Connections(network);
-        var capacity = TransportLimits.Dials + TransportLimits.WaitingDials;
+        var capacity = TransportLimits.MaxConcurrentDials + TransportLimits.MaxQueuedDials;
         for (var i = 0; i < capacity + 5; i++)
         {
             connections.Tell(new ConnectionCommands.Dial("/ip4/127.0.0.1/tcp/1"));
@@ -84,7 +84,7 @@ public class ConnectionGuardianTests : LongTimeoutTestKit
             await ExpectMsgAsync<Refusal>(m => Assert.Equal(ErrorCodes.RateLimited, m.Code), Timeout);
         }
 
-        Assert.Equal(TransportLimits.Dials, network.Dials);
+        Assert.Equal(TransportLimits.MaxConcurrentDials, network.Dials);
         Sys.ActorSelection("/user/connections/*").Tell(Kill.Instance);
         for (var i = 0; i < capacity; i++)
         {

@@ -66,7 +66,7 @@ public class DhtGuardianTests : LongTimeoutTestKit
     public async Task Queries_over_the_limit_are_rejected_immediately_and_a_crash_fails_pending_queries()
     {
         var dht = Dht(new StuckRouting());
-        var capacity = TransportLimits.DhtQueries + TransportLimits.WaitingDhtQueries;
+        var capacity = TransportLimits.MaxConcurrentDhtQueries + TransportLimits.MaxQueuedDhtQueries;
         for (var i = 0; i < capacity + 3; i++)
         {
             dht.Tell(new DhtCommands.Get(Key));

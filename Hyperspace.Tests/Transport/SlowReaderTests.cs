@@ -114,7 +114,7 @@ public class SlowReaderTests : LongTimeoutTestKit
     [Fact]
     public async Task Blocked_subscriber_actor_loses_gossip_while_other_subscribers_lose_none()
     {
-        const int Messages = TransportLimits.WaitingMessages + 2048;
+        const int Messages = TransportLimits.MaxQueuedMessages + 2048;
         await using var local = await TestSwitch.StartAsync();
         await using var remote = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(local.Switch, local.Keys, new GossipSubOptions());
@@ -134,7 +134,7 @@ public class SlowReaderTests : LongTimeoutTestKit
         }
 
         await Eventually.TrueAsync(() => reading.Value == Messages, (int)Timeout.TotalSeconds);
-        Assert.InRange(((ActorRefWithCell)sleeper).Underlying.NumberOfMessages, TransportLimits.WaitingMessages / 2, TransportLimits.WaitingMessages);
+        Assert.InRange(((ActorRefWithCell)sleeper).Underlying.NumberOfMessages, TransportLimits.MaxQueuedMessages / 2, TransportLimits.MaxQueuedMessages);
         wake.Set();
         await Eventually.TrueAsync(() => ((ActorRefWithCell)sleeper).Underlying.NumberOfMessages == 0, (int)Timeout.TotalSeconds);
         Assert.True(blocked.Value < Messages, "No messages were dropped.");

@@ -9,45 +9,45 @@ namespace Hyperspace.Actors.Transport;
 /// actor's mailbox grows with the number of callers. Each request's timeout starts when it is submitted. Failures are returned as replies. Only the owning
 /// actor may use this type; the requests themselves run outside the actor.
 /// </summary>
-/// <param name="self">The owning actor, which must pass every <see cref="Ended"/> message that it receives to <see cref="Finish"/>.</param>
+/// <param name="self">The owning actor, which must pass every <see cref="RequestCompleted"/> message that it receives to <see cref="Complete"/>.</param>
 /// <param name="log">The logger for unexpected exceptions.</param>
 /// <param name="maxRunning">The maximum number of requests that run concurrently.</param>
 /// <param name="maxWaiting">The maximum number of queued requests.</param>
-internal sealed class Assignments(IActorRef self, ILoggingAdapter log, int maxRunning, int maxWaiting)
+internal sealed class BoundedRequestQueue(IActorRef self, ILoggingAdapter log, int maxRunning, int maxWaiting)
 {
-    private readonly Queue<Assignment> _waiting = [];
-    private readonly HashSet<Assignment> _running = [];
+    private readonly Queue<QueuedRequest> _waiting = [];
+    private readonly HashSet<QueuedRequest> _running = [];
 
     /// <summary>Starts, queues or rejects a request. The result is sent to <paramref name="replyTo"/>.</summary>
-    public void Take(IActorRef replyTo, TimeSpan deadline, Func<CancellationToken, Task<object>> work)
+    public void Submit(IActorRef replyTo, TimeSpan timeout, Func<CancellationToken, Task<object>> work)
     {
-        var assignment = new Assignment(replyTo, work, new CancellationTokenSource(deadline));
+        var request = new QueuedRequest(replyTo, work, new CancellationTokenSource(timeout));
         if (_running.Count < maxRunning)
         {
-            Start(assignment);
+            Start(request);
         }
         else if (_waiting.Count < maxWaiting)
         {
-            _waiting.Enqueue(assignment);
+            _waiting.Enqueue(request);
         }
         else
         {
-            assignment.Stop.Dispose();
+            request.Cancellation.Dispose();
             replyTo.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many requests: {maxRunning} are running and {maxWaiting} are queued. Retry when some have completed."));
         }
     }
 
     /// <summary>Sends the reply for a completed request and starts the next queued request.</summary>
-    public void Finish(Ended ended)
+    public void Complete(RequestCompleted completed)
     {
-        if (ended.Defect is { } defect)
+        if (completed.UnexpectedException is { } exception)
         {
-            log.Error(defect, "Request failed with an unexpected exception");
+            log.Error(exception, "Request failed with an unexpected exception");
         }
 
-        _running.Remove(ended.Assignment);
-        ended.Assignment.Stop.Dispose();
-        ended.Assignment.ReplyTo.Tell(ended.Reply);
+        _running.Remove(completed.QueuedRequest);
+        completed.QueuedRequest.Cancellation.Dispose();
+        completed.QueuedRequest.ReplyTo.Tell(completed.Reply);
         if (_waiting.TryDequeue(out var next))
         {
             Start(next);
@@ -55,31 +55,31 @@ internal sealed class Assignments(IActorRef self, ILoggingAdapter log, int maxRu
     }
 
     /// <summary>Cancels all running and queued requests and sends each caller a refusal. Call this method when the actor stops.</summary>
-    public void Abandon()
+    public void CancelAll()
     {
-        foreach (var assignment in _running.Concat(_waiting))
+        foreach (var request in _running.Concat(_waiting))
         {
-            assignment.Stop.Cancel();
-            assignment.ReplyTo.Tell(new Refusal(ErrorCodes.Internal, "This component of the peer stopped before the request completed. Retry the request."));
+            request.Cancellation.Cancel();
+            request.ReplyTo.Tell(new Refusal(ErrorCodes.Internal, "This component of the peer stopped before the request completed. Retry the request."));
         }
     }
 
-    private void Start(Assignment assignment)
+    private void Start(QueuedRequest request)
     {
-        _running.Add(assignment);
-        RunAsync(assignment).PipeTo(self);
+        _running.Add(request);
+        RunAsync(request).PipeTo(self);
     }
 
-    private static async Task<Ended> RunAsync(Assignment assignment)
+    private static async Task<RequestCompleted> RunAsync(QueuedRequest request)
     {
         try
         {
-            return new Ended(assignment, await assignment.Work(assignment.Stop.Token).ConfigureAwait(false), null);
+            return new RequestCompleted(request, await request.Work(request.Cancellation.Token).ConfigureAwait(false), null);
         }
         catch (Exception e)
         {
-            return new Ended(
-                assignment,
+            return new RequestCompleted(
+                request,
                 e switch
                 {
                     OperationCanceledException => new Refusal(ErrorCodes.Timeout, "The request to other peers timed out. Retry the request."),
@@ -93,18 +93,18 @@ internal sealed class Assignments(IActorRef self, ILoggingAdapter log, int maxRu
     }
 
     /// <summary>Signals that a request has completed.</summary>
-    /// <param name="Assignment">The completed request.</param>
+    /// <param name="QueuedRequest">The completed request.</param>
     /// <param name="Reply">The reply to send to the caller.</param>
-    /// <param name="Defect">The unexpected exception, or null if none occurred.</param>
-    public sealed record Ended(Assignment Assignment, object Reply, Exception? Defect);
+    /// <param name="UnexpectedException">The unexpected exception, or null if none occurred.</param>
+    public sealed record RequestCompleted(QueuedRequest QueuedRequest, object Reply, Exception? UnexpectedException);
 
     /// <summary>A request and the actor that is waiting for its result.</summary>
-    public sealed class Assignment(IActorRef replyTo, Func<CancellationToken, Task<object>> work, CancellationTokenSource stop)
+    public sealed class QueuedRequest(IActorRef replyTo, Func<CancellationToken, Task<object>> work, CancellationTokenSource cancellation)
     {
         public IActorRef ReplyTo { get; } = replyTo;
 
         public Func<CancellationToken, Task<object>> Work { get; } = work;
 
-        public CancellationTokenSource Stop { get; } = stop;
+        public CancellationTokenSource Cancellation { get; } = cancellation;
     }
 }

@@ -7,23 +7,23 @@ namespace Hyperspace.Actors.Transport;
 
 /// <summary>
 /// The peers that this peer was recently connected to, newest first, used to rejoin the network without a bootstrap peer. The list holds at most
-/// <see cref="Max"/> peers. After <see cref="MaxFailures"/> failed dials, a peer is skipped. It is removed only if another peer was reachable, because
+/// <see cref="MaxPeers"/> peers. After <see cref="MaxFailures"/> failed dials, a peer is skipped. It is removed only if another peer was reachable, because
 /// otherwise this peer itself is probably offline.
 /// </summary>
-internal sealed record RememberedPeers
+internal sealed record RecentPeers
 {
     /// <summary>The maximum number of peers to store.</summary>
-    public const int Max = 32;
+    public const int MaxPeers = 32;
 
     /// <summary>The maximum number of consecutive failed dials per peer.</summary>
     public const int MaxFailures = 5;
 
     /// <summary>The maximum number of bytes to read from the file.</summary>
-    public const int MaxBytes = Max * (MaxLine + 2);
+    public const int MaxBytes = MaxPeers * (MaxLineLength + 2);
 
-    private const int MaxLine = 512;
+    private const int MaxLineLength = 512;
 
-    public static RememberedPeers None { get; } = new();
+    public static RecentPeers None { get; } = new();
 
     private ImmutableList<Entry> Peers { get; init; } = [];
 
@@ -31,17 +31,17 @@ internal sealed record RememberedPeers
     public IEnumerable<Multiaddr> Addresses => Peers.Select(p => p.Address);
 
     /// <summary>Parses the output of <see cref="ToText"/>. Lines that are not valid peer addresses are skipped.</summary>
-    public static RememberedPeers Parse(string text)
+    public static RecentPeers Parse(string text)
     {
         var entries = text.Split('\n')
             .Select(line => line.Trim())
-            .Where(line => line.Length <= MaxLine)
+            .Where(line => line.Length <= MaxLineLength)
             .Select(line => Multiaddr.TryParse(line, out var address) ? address : null)
-            .Where(address => address is { PeerId: not null } && address.ToString().Length <= MaxLine)
+            .Where(address => address is { PeerId: not null } && address.ToString().Length <= MaxLineLength)
             .DistinctBy(address => address!.PeerId)
-            .Take(Max)
+            .Take(MaxPeers)
             .Select(address => new Entry(address!, 0, false));
-        return new RememberedPeers { Peers = [.. entries] };
+        return new RecentPeers { Peers = [.. entries] };
     }
 
     /// <summary>Formats the peers as one address per line.</summary>
@@ -51,27 +51,27 @@ internal sealed record RememberedPeers
     /// Returns the addresses that have not been reached since startup and are below the failure limit. Returns all addresses if no peer is connected, because
     /// this peer was then probably offline.
     /// </summary>
-    public IReadOnlyList<Multiaddr> ToDial(IReadOnlySet<PeerId> connected) =>
+    public IReadOnlyList<Multiaddr> GetAddressesToDial(IReadOnlySet<PeerId> connected) =>
         [.. Peers.Where(p => connected.Count == 0 || (!p.Reached && p.Failures < MaxFailures && !connected.Contains(p.Peer))).Select(p => p.Address)];
 
     /// <summary>Records a failed dial.</summary>
-    public RememberedPeers Failed(Multiaddr address)
+    public RecentPeers RecordFailure(Multiaddr address)
     {
         var at = Peers.FindIndex(p => p.Address.Equals(address));
         return at < 0 ? this : this with { Peers = Peers.SetItem(at, Peers[at] with { Failures = Peers[at].Failures + 1 }) };
     }
 
     /// <summary>Moves the connected peers to the front. Peers that failed too often are removed, and the oldest entries beyond the limit are evicted.</summary>
-    public RememberedPeers Connected(IEnumerable<Multiaddr> addresses)
+    public RecentPeers RecordConnected(IEnumerable<Multiaddr> addresses)
     {
         var reached = addresses
-            .Where(a => a.PeerId is not null && a.ToString().Length <= MaxLine)
+            .Where(a => a.PeerId is not null && a.ToString().Length <= MaxLineLength)
             .Select(a => new Entry(a, 0, true))
             .DistinctBy(p => p.Peer)
             .ToList();
         return reached.Count == 0
             ? this
-            : new RememberedPeers { Peers = [.. reached.Concat(Peers.Where(p => p.Failures < MaxFailures)).DistinctBy(p => p.Peer).Take(Max)] };
+            : new RecentPeers { Peers = [.. reached.Concat(Peers.Where(p => p.Failures < MaxFailures)).DistinctBy(p => p.Peer).Take(MaxPeers)] };
     }
 
     private sealed record Entry(Multiaddr Address, int Failures, bool Reached)

@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>Proxies RPC calls from cluster members to other peers through the gateway, which is the only process with network connections.</summary>
-internal static class MemberCalls
+internal static class GatewayRpcProxy
 {
     /// <summary>Registers the gateway's handler that makes RPC calls on behalf of members.</summary>
     public static void Serve(PeerCluster cluster, IRpc rpc) =>
@@ -20,7 +20,7 @@ internal static class MemberCalls
         );
 
     /// <summary>Returns a delegate that a member uses to make RPC calls through the gateway.</summary>
-    public static UnaryCall ThroughGateway(ActorSystem system)
+    public static UnaryCall CreateClient(ActorSystem system)
     {
         var cluster = PeerCluster.For(system)!;
         return async (peer, method, payload, deadline) =>

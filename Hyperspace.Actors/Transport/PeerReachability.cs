@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Transport;
 /// Makes this peer reachable. AutoNAT determines whether other peers can dial it, relays provide a route if they cannot, and multicast DNS announces it on the
 /// local network. With the Relay profile, this peer also relays connections for other peers.
 /// </summary>
-internal sealed class PeerReach : IAsyncDisposable
+internal sealed class PeerReachability : IAsyncDisposable
 {
     private readonly Libp2pSwitch _network;
     private readonly PeerOptions _options;
@@ -23,7 +23,7 @@ internal sealed class PeerReach : IAsyncDisposable
     private MdnsDiscovery? _mdns;
 
     /// <summary>Registers the protocols. No requests are sent before <see cref="Start"/> is called.</summary>
-    public PeerReach(Libp2pSwitch network, PeerOptions options, KeyPair keys, TimeProvider time, ILoggerFactory loggers)
+    public PeerReachability(Libp2pSwitch network, PeerOptions options, KeyPair keys, TimeProvider time, ILoggerFactory loggers)
     {
         (_network, _options, _time, _loggers) = (network, options, time, loggers);
         network.UseRelays(time, loggers.CreateLogger("Hyperspace.Libp2p.Relay"));
