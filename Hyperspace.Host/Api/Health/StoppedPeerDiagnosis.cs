@@ -150,7 +150,7 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         }
         catch (Exception e) when (e is IOException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
-            // The switch records the failure, which is read later through LastFailureOf.
+            // The switch records the failure, which is read later through GetLastDialFailure.
         }
     }
 
