@@ -45,7 +45,9 @@ public static class EngineExtensions
             .WithCluster(options)
             .WithJournals(options)
             .WithKnownTypesOnly()
-            .WithActors((system, _) => system.ActorOf(ActorProps.Create(() => new JournalFailureActor(letter => TryRedeliverCall(system, letter))), "stopped-actors"));
+            .WithActors(
+                (system, _) => system.ActorOf(ActorProps.Create(() => new JournalFailureActor(letter => TryRedeliverCall(system, letter))), "stopped-actors")
+            );
 
     private static AkkaConfigurationBuilder WithJournals(this AkkaConfigurationBuilder builder, PeerOptions options) =>
         options.Database is { } database

@@ -78,7 +78,9 @@ public static class PeerExtensions
                         [
                             Ratings.CreateReplicatedSet(registry.Get<ActorKeys.Reputation>()),
                             // A light peer does not need other peers' settlements.
-                            .. options.Profile == PeerProfile.Light ? [] : (ReplicatedSet[])[SettlementRecords.CreateReplicatedSet(registry.Get<ActorKeys.Ledger>())],
+                            .. options.Profile == PeerProfile.Light
+                                ? []
+                                : (ReplicatedSet[])[SettlementRecords.CreateReplicatedSet(registry.Get<ActorKeys.Ledger>())],
                         ],
                     resolver => author => resolver.GetService<ITrust>().GetWeight(author) > 0
                 )

@@ -21,7 +21,10 @@ using Hyperspace.Benchmarks.Telemetry;
 var json = new Option<bool>("--json") { Description = "Print one line of JSON instead of tables.", Recursive = true };
 var seconds = new Option<int>("--seconds") { Description = "The duration of each throughput measurement, in seconds.", DefaultValueFactory = _ => 3 };
 
-var loop = new Command("loop", "Measure sessions, calls, gossip, startup time and memory of real peer processes, and the cost of signature verification.") { seconds };
+var loop = new Command("loop", "Measure sessions, calls, gossip, startup time and memory of real peer processes, and the cost of signature verification.")
+{
+    seconds,
+};
 loop.SetAction(
     async (parsed, cancellationToken) =>
     {
@@ -40,7 +43,10 @@ var only = new Option<string[]>("--only")
     Description = $"The parts to run: {string.Join(", ", Libp2pScenario.PartNames)}. Can be repeated (default: all).",
     AllowMultipleArgumentsPerToken = true,
 }.AcceptOnlyFromAmong([.. Libp2pScenario.PartNames]);
-var libp2p = new Command("libp2p", "Compare Hyperspace's libp2p with js-libp2p 3 on dials, round trips, throughput, gossip, the DHT and memory. Show each result with its target.")
+var libp2p = new Command(
+    "libp2p",
+    "Compare Hyperspace's libp2p with js-libp2p 3 on dials, round trips, throughput, gossip, the DHT and memory. Show each result with its target."
+)
 {
     only,
 };
@@ -81,7 +87,13 @@ payments.SetAction(
 );
 
 var minutes = new Option<double>("--minutes") { Description = "The duration of the run, in minutes.", DefaultValueFactory = _ => 10 };
-var churn = new Command("churn", "Run one Hyperspace peer while js-libp2p peers join and leave. Exit with code 1 if its memory, handle count or stream count grows.") { minutes };
+var churn = new Command(
+    "churn",
+    "Run one Hyperspace peer while js-libp2p peers join and leave. Exit with code 1 if its memory, handle count or stream count grows."
+)
+{
+    minutes,
+};
 churn.SetAction(
     async (parsed, cancellationToken) =>
     {
@@ -95,7 +107,10 @@ churn.SetAction(
     }
 );
 
-var functions = new Command("functions", "Benchmark individual functions with BenchmarkDotNet. Arguments after -- are passed to BenchmarkDotNet.") { TreatUnmatchedTokensAsErrors = false };
+var functions = new Command("functions", "Benchmark individual functions with BenchmarkDotNet. Arguments after -- are passed to BenchmarkDotNet.")
+{
+    TreatUnmatchedTokensAsErrors = false,
+};
 functions.SetAction(parsed =>
 {
     BenchmarkSwitcher.FromAssembly(typeof(LoopScenario).Assembly).Run([.. parsed.UnmatchedTokens]);

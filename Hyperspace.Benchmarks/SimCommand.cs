@@ -25,13 +25,20 @@ internal static class SimCommand
             DefaultValueFactory = _ => [1000],
             AllowMultipleArgumentsPerToken = true,
         };
-        var messages = new Option<int>("--messages") { Description = "The number of messages. Each is published by a random peer.", DefaultValueFactory = _ => 100 };
+        var messages = new Option<int>("--messages")
+        {
+            Description = "The number of messages. Each is published by a random peer.",
+            DefaultValueFactory = _ => 100,
+        };
         var interval = new Option<int>("--interval") { Description = "The interval between messages, in milliseconds.", DefaultValueFactory = _ => 500 };
         var size = new Option<int>("--size") { Description = "The payload size, in bytes.", DefaultValueFactory = _ => 256 };
         var dials = new Option<int>("--dials") { Description = "The number of connections that each peer dials.", DefaultValueFactory = _ => 20 };
         var loss = new Option<double>("--loss") { Description = "The fraction of RPCs that are lost." };
         var churn = new Option<double>("--churn") { Description = "The fraction of peers that leave per minute. They rejoin after one minute on average." };
-        var partition = new Option<int>("--partition") { Description = "Partition the network into two halves for this many seconds, halfway through the messages." };
+        var partition = new Option<int>("--partition")
+        {
+            Description = "Partition the network into two halves for this many seconds, halfway through the messages.",
+        };
         var attack = new Option<string?>("--attack") { Description = "The attack to simulate: " + string.Join(", ", AttackCatalogue.Names) + "." };
         attack.AcceptOnlyFromAmong([.. AttackCatalogue.Names]);
         var noScore = new Option<bool>("--no-score") { Description = "Disable peer scoring on honest peers, to show the effect of an attack without it." };
@@ -92,7 +99,12 @@ internal static class SimCommand
         var hours = new Option<double>("--hours") { Description = "The duration, in virtual hours.", DefaultValueFactory = _ => 24 };
         var peers = new Option<int>("--peers") { Description = "The number of peers.", DefaultValueFactory = _ => 60 };
         var seed = new Option<int>("--seed") { Description = "The random seed.", DefaultValueFactory = _ => 1 };
-        var command = new Command("soak", "Simulate a day of gossip with churn and packet loss, and report router state sizes and memory use.") { hours, peers, seed };
+        var command = new Command("soak", "Simulate a day of gossip with churn and packet loss, and report router state sizes and memory use.")
+        {
+            hours,
+            peers,
+            seed,
+        };
         command.SetAction(parsed =>
         {
             var samples = new GossipSoak

@@ -16,13 +16,21 @@ internal static class SimDhtCommand
             DefaultValueFactory = _ => [1000],
             AllowMultipleArgumentsPerToken = true,
         };
-        var lookups = new Option<int>("--lookups") { Description = "The number of records. Each is stored by one peer and looked up by another.", DefaultValueFactory = _ => 1000 };
+        var lookups = new Option<int>("--lookups")
+        {
+            Description = "The number of records. Each is stored by one peer and looked up by another.",
+            DefaultValueFactory = _ => 1000,
+        };
         var loss = new Option<double>("--loss") { Description = "The fraction of packets that are lost." };
         var churn = new Option<double>("--churn")
         {
             Description = "The fraction of peers that leave per minute. They rejoin with empty state after one minute on average.",
         };
-        var paths = new Option<int>("--paths") { Description = "The number of disjoint paths per lookup.", DefaultValueFactory = _ => new KademliaOptions().DisjointPaths };
+        var paths = new Option<int>("--paths")
+        {
+            Description = "The number of disjoint paths per lookup.",
+            DefaultValueFactory = _ => new KademliaOptions().DisjointPaths,
+        };
         var seed = new Option<int>("--seed") { Description = "The random seed.", DefaultValueFactory = _ => 1 };
         var plot = new Option<FileInfo?>("--plot") { Description = "Write an SVG plot of cost against the number of peers to this file." };
         var command = new Command("dht", "Simulate Kademlia on many peers and report the success rate, hops, messages and latency of lookups.")

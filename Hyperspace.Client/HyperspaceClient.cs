@@ -147,7 +147,9 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
         }
 
         return PeerLocation.Read(_dataDirectory)
-            ?? throw new HyperspaceException($"No peer is running in {_dataDirectory}. Start a peer with 'hyperspace start --detach', or set the Autostart option.");
+            ?? throw new HyperspaceException(
+                $"No peer is running in {_dataDirectory}. Start a peer with 'hyperspace start --detach', or set the Autostart option."
+            );
     }
 
     private async Task StartPeerAsync(CancellationToken cancellationToken)
@@ -164,7 +166,11 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
         }
         catch (System.ComponentModel.Win32Exception e)
         {
-            throw new HyperspaceException($"Failed to start '{_options.Command}' ({e.Message}). Install the program, or set the Command option to its path.", null, e);
+            throw new HyperspaceException(
+                $"Failed to start '{_options.Command}' ({e.Message}). Install the program, or set the Command option to its path.",
+                null,
+                e
+            );
         }
 
         using (process)

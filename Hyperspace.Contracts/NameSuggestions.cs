@@ -24,7 +24,9 @@ public static class NameSuggestions
         var given = Normalize(name);
         return known
             .Select(candidate => (Name: candidate, Plain: Normalize(candidate)))
-            .Select(c => (c.Name, Distance: GetEditDistance(given, c.Plain), Most: Math.Max(given.Length, c.Plain.Length), IsPart: IsSubstringMatch(given, c.Plain)))
+            .Select(c =>
+                (c.Name, Distance: GetEditDistance(given, c.Plain), Most: Math.Max(given.Length, c.Plain.Length), IsPart: IsSubstringMatch(given, c.Plain))
+            )
             .Where(c => c.IsPart || c.Distance <= c.Most / 2)
             .OrderBy(c => c.Distance)
             .Select(c => c.Name)

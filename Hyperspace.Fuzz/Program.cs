@@ -7,7 +7,10 @@ var target = new Argument<string?>("target") { Description = "The decoder to fuz
 var all = new Option<bool>("--all") { Description = "Fuzz all targets in sequence." };
 var minutes = new Option<double>("--minutes") { Description = "The time to fuzz each target, in minutes.", DefaultValueFactory = _ => 10 };
 var seed = new Option<int?>("--seed") { Description = "The random seed (default: a new seed for each run)." };
-var minimise = new Option<bool>("--minimise") { Description = "After fuzzing, replace the corpus in the source tree with the fewest inputs that cover all edges." };
+var minimise = new Option<bool>("--minimise")
+{
+    Description = "After fuzzing, replace the corpus in the source tree with the fewest inputs that cover all edges.",
+};
 var root = new RootCommand("Run coverage-guided fuzzing on the libp2p decoders.") { target, all, minutes, seed, minimise };
 root.SetAction(parsed =>
 {

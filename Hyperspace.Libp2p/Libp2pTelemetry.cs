@@ -32,14 +32,22 @@ public static class Libp2pTelemetry
     internal static ActivitySource Activities { get; } = new(Name);
 
     internal static Histogram<double> ClientCalls { get; } =
-        Meter.CreateHistogram("rpc.client.call.duration", "s", "Duration of outbound calls to other peers, from the first byte to the end of the response.", null, DurationBuckets);
+        Meter.CreateHistogram(
+            "rpc.client.call.duration",
+            "s",
+            "Duration of outbound calls to other peers, from the first byte to the end of the response.",
+            null,
+            DurationBuckets
+        );
 
-    internal static Histogram<double> ServerCalls { get; } = Meter.CreateHistogram("rpc.server.call.duration", "s", "Duration of inbound calls from other peers.", null, DurationBuckets);
+    internal static Histogram<double> ServerCalls { get; } =
+        Meter.CreateHistogram("rpc.server.call.duration", "s", "Duration of inbound calls from other peers.", null, DurationBuckets);
 
     internal static Histogram<double> Dials { get; } =
         Meter.CreateHistogram("hyperspace.dial.duration", "s", "Duration of outbound dials, until the connection is secured or fails.", null, DurationBuckets);
 
-    internal static Histogram<double> Lookups { get; } = Meter.CreateHistogram("hyperspace.dht.lookup.duration", "s", "Duration of DHT queries.", null, DurationBuckets);
+    internal static Histogram<double> Lookups { get; } =
+        Meter.CreateHistogram("hyperspace.dht.lookup.duration", "s", "Duration of DHT queries.", null, DurationBuckets);
 
     internal static Counter<long> GossipMessages { get; } =
         Meter.CreateCounter<long>("hyperspace.gossip.messages", "{message}", "New gossip messages received from other peers, by validation result.");

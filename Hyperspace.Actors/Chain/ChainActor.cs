@@ -108,7 +108,12 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         }
         else if (wait.Timeout <= TimeSpan.Zero || wait.Timeout > MaxAwaitTimeout)
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"The transaction wait timeout must be greater than zero and at most {MaxAwaitTimeout.TotalMinutes} minutes."));
+            Sender.Tell(
+                new Refusal(
+                    ErrorCodes.InvalidParams,
+                    $"The transaction wait timeout must be greater than zero and at most {MaxAwaitTimeout.TotalMinutes} minutes."
+                )
+            );
         }
         else if (intent.IsFinal)
         {
@@ -197,7 +202,12 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         SendAsync(_nodes.FindNode(chainId)!, chainId, transactions, decision.Events.Count > 0).PipeTo(Self, failure: e => new RoundFailed(chainId, e));
     }
 
-    private async Task<Sent> SendAsync(IEvmNode node, ulong chainId, IReadOnlyList<(string Id, ReadOnlyMemory<byte> Raw)> transactions, bool continueImmediately)
+    private async Task<Sent> SendAsync(
+        IEvmNode node,
+        ulong chainId,
+        IReadOnlyList<(string Id, ReadOnlyMemory<byte> Raw)> transactions,
+        bool continueImmediately
+    )
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token);
         timeout.CancelAfter(RoundTimeout);

@@ -62,7 +62,9 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
             Executed?.BlockNumber,
             Executed?.GasUsed,
             Executed?.FeeWei.ToString(CultureInfo.InvariantCulture),
-            status == ChainIntentStatus.Reverted ? "The contract reverted the transaction." : RejectionReason ?? (status == ChainIntentStatus.Pending ? Error : null)
+            status == ChainIntentStatus.Reverted
+                ? "The contract reverted the transaction."
+                : RejectionReason ?? (status == ChainIntentStatus.Pending ? Error : null)
         );
     }
 }

@@ -15,7 +15,9 @@ internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult result, IWa
     /// state.
     /// </summary>
     /// <param name="intent">The in-flight intent.</param>
-    /// <param name="hasLowestNonce">Whether the intent has the lowest nonce. That intent blocks all others, so it is the only one whose fee is increased.</param>
+    /// <param name="hasLowestNonce">
+    /// Whether the intent has the lowest nonce. That intent blocks all others, so it is the only one whose fee is increased.
+    /// </param>
     public (IChainEvent? Happened, bool Send, ChainIntent Noticed) Evaluate(ChainIntent intent, bool hasLowestNonce)
     {
         var newest = intent.Signed[^1];
@@ -32,7 +34,11 @@ internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult result, IWa
             var updated = intent with { NonceConflictSince = since };
             return result.Head - since >= times.NonceConflictBlocks + (ulong)chain.Confirmations
                 ? (
-                    new ChainEvents.Rejected(intent.Id, $"Another program used nonce {newest.Nonce} of this peer's wallet. The transaction was not executed.", now),
+                    new ChainEvents.Rejected(
+                        intent.Id,
+                        $"Another program used nonce {newest.Nonce} of this peer's wallet. The transaction was not executed.",
+                        now
+                    ),
                     false,
                     updated
                 )

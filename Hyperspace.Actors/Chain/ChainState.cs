@@ -89,7 +89,9 @@ internal sealed record ChainState
         return open.Count == 0 ? null : new ChainQuery(chainId, inFlight, inFlight.Count < ChainLimits.MaxInFlight ? open.Find(i => i.IsQueued) : null);
     }
 
-    /// <summary>Decides which events to persist and which transactions to send, given the node's response to the query from <see cref="CreateQuery"/>.</summary>
+    /// <summary>
+    /// Decides which events to persist and which transactions to send, given the node's response to the query from <see cref="CreateQuery"/>.
+    /// </summary>
     public ChainDecision Decide(ChainQuery query, ChainQueryResult result, ChainOptions chain, IWallet wallet, ChainPollingOptions times, DateTimeOffset now)
     {
         var poll = new ChainPoll(chain, result, wallet, times, now);

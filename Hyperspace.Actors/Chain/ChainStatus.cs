@@ -21,7 +21,9 @@ public sealed record ChainStatus(string Chain, string? Problem, bool HasGas = tr
         using var node = new EvmRpc(chain, timeout);
         try
         {
-            var gas = RpcValue.ReadQuantity(await node.InvokeAsync("eth_getBalance", cancellationToken, Hex.Encode(wallet.Span), "latest").ConfigureAwait(false));
+            var gas = RpcValue.ReadQuantity(
+                await node.InvokeAsync("eth_getBalance", cancellationToken, Hex.Encode(wallet.Span), "latest").ConfigureAwait(false)
+            );
             var tokens = await new EvmChainReader(chain, node).GetTokenBalanceAsync(wallet, cancellationToken).ConfigureAwait(false);
             return new ChainStatus(chain.Name, null, !gas.IsZero, !tokens.IsZero);
         }

@@ -15,7 +15,12 @@ internal sealed class EvmChainReader(ChainOptions options, IEvmNode node) : ICha
 
     /// <inheritdoc/>
     public Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken) =>
-        CallAsync(options.Token.Address, TokenCalls.AuthorizationState(authorizer.Span, nonce.Span), returnData => new AbiWords(returnData).Bool(0), cancellationToken);
+        CallAsync(
+            options.Token.Address,
+            TokenCalls.AuthorizationState(authorizer.Span, nonce.Span),
+            returnData => new AbiWords(returnData).Bool(0),
+            cancellationToken
+        );
 
     /// <inheritdoc/>
     public Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>

@@ -133,7 +133,8 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     }
 
     /// <inheritdoc/>
-    public async Task<ulong> GetBlockNumberAsync(CancellationToken cancellationToken) => RpcValue.ReadUInt64(await InvokeAsync("eth_blockNumber", cancellationToken));
+    public async Task<ulong> GetBlockNumberAsync(CancellationToken cancellationToken) =>
+        RpcValue.ReadUInt64(await InvokeAsync("eth_blockNumber", cancellationToken));
 
     /// <inheritdoc/>
     public async Task<byte[]?> GetBlockHashAsync(ulong number, CancellationToken cancellationToken)

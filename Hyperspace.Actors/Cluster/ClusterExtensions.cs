@@ -99,7 +99,8 @@ internal static class ClusterExtensions
         {
             var removed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             akka.RegisterOnMemberRemoved(() => removed.TrySetResult());
-            await Task.WhenAll(members.Ask(new ClusterMembershipActor.Shutdown(), ShutdownTimeout), removed.Task.WaitAsync(ShutdownTimeout)).ConfigureAwait(false);
+            await Task.WhenAll(members.Ask(new ClusterMembershipActor.Shutdown(), ShutdownTimeout), removed.Task.WaitAsync(ShutdownTimeout))
+                .ConfigureAwait(false);
             return Akka.Done.Instance;
         });
     }

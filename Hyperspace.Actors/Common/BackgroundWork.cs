@@ -96,7 +96,8 @@ internal sealed class WorkItem : IDisposable
     }
 
     /// <summary>The current progress of the operation.</summary>
-    public WorkProgress Progress => new(_description, Interlocked.Read(ref _done), Interlocked.Read(ref _total), _lastOutput?.Invoke() ?? "", _time.GetElapsedTime(_startedAt));
+    public WorkProgress Progress =>
+        new(_description, Interlocked.Read(ref _done), Interlocked.Read(ref _total), _lastOutput?.Invoke() ?? "", _time.GetElapsedTime(_startedAt));
 
     /// <summary>Updates the completed and total counts.</summary>
     public void Report(long done, long total)

@@ -26,7 +26,12 @@ internal static class SurrogatePairs
             {
                 at += 2;
             }
-            else if (char.IsHighSurrogate(unit) && at + EscapeLength < json.Length && ParseEscape(json[(at + EscapeLength)..]) is { } low && char.IsLowSurrogate(low))
+            else if (
+                char.IsHighSurrogate(unit)
+                && at + EscapeLength < json.Length
+                && ParseEscape(json[(at + EscapeLength)..]) is { } low
+                && char.IsLowSurrogate(low)
+            )
             {
                 at += 2 * EscapeLength;
             }
@@ -43,7 +48,11 @@ internal static class SurrogatePairs
     }
 
     private static char? ParseEscape(ReadOnlySpan<byte> json) =>
-        json.Length >= EscapeLength && json[0] == '\\' && json[1] == 'u' && Utf8Parser.TryParse(json[2..EscapeLength], out ushort unit, out var read, 'x') && read == 4
+        json.Length >= EscapeLength
+        && json[0] == '\\'
+        && json[1] == 'u'
+        && Utf8Parser.TryParse(json[2..EscapeLength], out ushort unit, out var read, 'x')
+        && read == 4
             ? (char)unit
             : null;
 }

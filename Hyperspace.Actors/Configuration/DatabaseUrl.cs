@@ -10,7 +10,8 @@ namespace Hyperspace.Actors.Configuration;
 /// </summary>
 public sealed class DatabaseUrl
 {
-    private const string FormatHint = "Use postgres://USER:PASSWORD@HOST/DATABASE and percent-encode special characters in the password: %40 for @, %23 for #, %2F for /";
+    private const string FormatHint =
+        "Use postgres://USER:PASSWORD@HOST/DATABASE and percent-encode special characters in the password: %40 for @, %23 for #, %2F for /";
     private const int DefaultPort = 5432;
     private const string Mode = "sslmode";
     private const string RootCertificate = "sslrootcert";
@@ -78,7 +79,13 @@ public sealed class DatabaseUrl
         }
 
         var user = uri.UserInfo.Split(':', 2);
-        url = new DatabaseUrl(uri.DnsSafeHost, uri.IsDefaultPort ? DefaultPort : uri.Port, name, UnescapeOrNull(user[0]), UnescapeOrNull(user.ElementAtOrDefault(1)))
+        url = new DatabaseUrl(
+            uri.DnsSafeHost,
+            uri.IsDefaultPort ? DefaultPort : uri.Port,
+            name,
+            UnescapeOrNull(user[0]),
+            UnescapeOrNull(user.ElementAtOrDefault(1))
+        )
         {
             SslMode = parameters.GetValueOrDefault(Mode),
             SslRootCertificate = parameters.GetValueOrDefault(RootCertificate),

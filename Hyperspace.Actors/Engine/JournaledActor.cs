@@ -7,8 +7,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// The base class of this peer's persistent actors. If a write fails, the waiting caller receives <see cref="WriteFailedReply"/>. Saving a snapshot deletes earlier
-/// snapshots and, unless <see cref="RetainsEvents"/> is true, the events that the snapshot covers.
+/// The base class of this peer's persistent actors. If a write fails, the waiting caller receives <see cref="WriteFailedReply"/>. Saving a snapshot deletes
+/// earlier snapshots and, unless <see cref="RetainsEvents"/> is true, the events that the snapshot covers.
 /// </summary>
 internal abstract class JournaledActor : PersistentActor
 {
@@ -66,8 +66,8 @@ internal abstract class JournaledActor : PersistentActor
     protected void PersistFor<TEvent>(IActorRef replyTo, TEvent evt, Action<TEvent> onPersisted) => PersistAllFor(replyTo, [evt], onPersisted, () => { });
 
     /// <summary>
-    /// Persists events atomically and then calls <paramref name="onAllPersisted"/> once. If the write fails, the failure reply goes to <paramref name="replyTo"/> instead
-    /// of the sender.
+    /// Persists events atomically and then calls <paramref name="onAllPersisted"/> once. If the write fails, the failure reply goes to
+    /// <paramref name="replyTo"/> instead of the sender.
     /// </summary>
     protected void PersistAllFor<TEvent>(IActorRef replyTo, IReadOnlyCollection<TEvent> events, Action<TEvent> onEachPersisted, Action onAllPersisted)
     {

@@ -24,7 +24,10 @@ internal static class Supervision
     /// <param name="replyWhileStopped">The reply to messages that arrive while the actor is stopped.</param>
     public static Props RestartAfterStop(Props actor, string name, object replyWhileStopped) =>
         BackoffSupervisor.Props(
-            Backoff.OnStop(actor, name, MinBackoff, MaxBackoff, Jitter, UnlimitedRetries).WithReplyWhileStopped(replyWhileStopped).WithSupervisorStrategy(CreateRestartStrategy())
+            Backoff
+                .OnStop(actor, name, MinBackoff, MaxBackoff, Jitter, UnlimitedRetries)
+                .WithReplyWhileStopped(replyWhileStopped)
+                .WithSupervisorStrategy(CreateRestartStrategy())
         );
 
     /// <summary>
@@ -36,7 +39,10 @@ internal static class Supervision
         var (last, consecutiveFailures) = (0L, 0);
         return new OneForOneStrategy(exception =>
         {
-            (consecutiveFailures, last) = (Environment.TickCount64 - last < MinBackoff.TotalMilliseconds ? consecutiveFailures + 1 : 1, Environment.TickCount64);
+            (consecutiveFailures, last) = (
+                Environment.TickCount64 - last < MinBackoff.TotalMilliseconds ? consecutiveFailures + 1 : 1,
+                Environment.TickCount64
+            );
             return consecutiveFailures > MaxImmediateRestarts ? Directive.Stop : SupervisorStrategy.DefaultDecider.Decide(exception);
         });
     }

@@ -40,7 +40,9 @@ internal sealed class NBitcoinSecp256k1 : ISecp256k1
         recoverable?.WriteToSpanCompact(signature.AsSpan(0, 64), out recoveryId);
 
         // A recovery ID above 1 means r ≥ n, which a v of 27 or 28 cannot express. The probability is about 1 in 2^128.
-        signature[64] = recoveryId is 0 or 1 ? (byte)(27 + recoveryId) : throw new CryptographicException("The signature's recovery ID cannot be encoded as an Ethereum v value.");
+        signature[64] = recoveryId is 0 or 1
+            ? (byte)(27 + recoveryId)
+            : throw new CryptographicException("The signature's recovery ID cannot be encoded as an Ethereum v value.");
         return signature;
     }
 

@@ -28,12 +28,17 @@ internal static class Secp256k1
     /// <summary>All implementations that are available on this machine.</summary>
     public static IReadOnlyList<ISecp256k1> Available { get; } = [.. Native.Value is { } native ? (ISecp256k1[])[native] : [], new NBitcoinSecp256k1()];
 
-    /// <summary>Returns the implementation with the name given in <see cref="EnvironmentVariable"/>, or the best available implementation if the name is empty.</summary>
+    /// <summary>
+    /// Returns the implementation with the name given in <see cref="EnvironmentVariable"/>, or the best available implementation if the name is empty.
+    /// </summary>
     public static ISecp256k1 Choose(string? name) =>
         string.IsNullOrEmpty(name)
             ? Available[0]
             : Available.FirstOrDefault(l => l.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
-                ?? throw new InvalidDataException($"{EnvironmentVariable} is '{name}', which is not available on this machine. Available: {string.Join(" and ", Available.Select(l => l.Name))}.");
+                ?? throw new InvalidDataException(
+                    $"{EnvironmentVariable} is '{name}', which is not available on this machine. "
+                        + $"Available: {string.Join(" and ", Available.Select(l => l.Name))}."
+                );
 
     /// <summary>Writes the address of an uncompressed public key (65 bytes, with prefix 4).</summary>
     public static void WriteAddress(ReadOnlySpan<byte> point, Span<byte> address)

@@ -91,5 +91,6 @@ internal static class SignatureRules
         && signature[ScalarSize..(2 * ScalarSize)].SequenceCompareTo(HalfOrder) <= 0;
 
     /// <summary>Returns whether the bytes are a 32-byte integer from 1 to n − 1.</summary>
-    public static bool IsScalar(ReadOnlySpan<byte> bytes) => bytes.Length == ScalarSize && bytes.ContainsAnyExcept((byte)0) && bytes.SequenceCompareTo(Order) < 0;
+    public static bool IsScalar(ReadOnlySpan<byte> bytes) =>
+        bytes.Length == ScalarSize && bytes.ContainsAnyExcept((byte)0) && bytes.SequenceCompareTo(Order) < 0;
 }

@@ -65,7 +65,12 @@ internal static class TypedDataJson
             ? [.. fields.EnumerateArray().Select(f => new TypedDataField(GetString(f, "name"), GetString(f, "type")))]
             : throw new FormatException("A struct type must be an array of {name, type} objects.");
 
-    private static Dictionary<string, object> ReadStruct(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types, string type, JsonElement json, int depth)
+    private static Dictionary<string, object> ReadStruct(
+        IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types,
+        string type,
+        JsonElement json,
+        int depth
+    )
     {
         TypedData.CheckDepth(depth);
         if (!types.TryGetValue(type, out var fields))
@@ -106,7 +111,9 @@ internal static class TypedDataJson
         return type switch
         {
             "string" => GetString(json),
-            "bool" => json.ValueKind is JsonValueKind.True or JsonValueKind.False ? json.GetBoolean() : throw new FormatException("A bool value must be true or false."),
+            "bool" => json.ValueKind is JsonValueKind.True or JsonValueKind.False
+                ? json.GetBoolean()
+                : throw new FormatException("A bool value must be true or false."),
             "address" => Hex.TryParseAddress(GetString(json), out var address)
                 ? address
                 : throw new FormatException("Invalid address: expected 0x followed by 40 hex digits, with a valid EIP-55 checksum if the case is mixed."),

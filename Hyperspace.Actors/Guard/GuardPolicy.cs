@@ -30,14 +30,20 @@ public sealed record GuardPolicy
     internal Refusal? Check(SessionRateLimitState state, string operation, string? inputHash, DateTimeOffset now)
     {
         if (Deny.Any(pattern => Matches(pattern, operation)))
-            return new Refusal(ErrorCodes.OperationDenied, $"Operation '{operation}' is on this peer's deny list. Use another operation, or change the guard policy.");
+            return new Refusal(
+                ErrorCodes.OperationDenied,
+                $"Operation '{operation}' is on this peer's deny list. Use another operation, or change the guard policy."
+            );
         if (Allow is { } allow && !allow.Any(pattern => Matches(pattern, operation)))
             return new Refusal(
                 ErrorCodes.OperationDenied,
                 $"Operation '{operation}' is not on this peer's allow list. Use another operation, or change the guard policy."
             );
         if (state.GetOperationCount(now) >= MaxOperationsPerSecond)
-            return new Refusal(ErrorCodes.RateLimited, $"The session reached the rate limit of {MaxOperationsPerSecond} operations per second. Wait one second, then retry.");
+            return new Refusal(
+                ErrorCodes.RateLimited,
+                $"The session reached the rate limit of {MaxOperationsPerSecond} operations per second. Wait one second, then retry."
+            );
         return inputHash is not null && state.GetRepeatedFailures(operation, inputHash) >= MaxRepeatedFailures
             ? new Refusal(
                 ErrorCodes.LoopDetected,

@@ -89,7 +89,10 @@ public sealed partial class PersonalDataRedactor
     private const string PathCharacter = @"(?:[\w.@+~$%{}*-]|\[redacted:[a-z-]+\])";
 
     // Match URLs whole, so that a URL's path is not mistaken for a file path.
-    private static readonly Regex PathLike = new(@"[A-Za-z][A-Za-z0-9+.-]*://[^\s""'<>]+|(?:[A-Za-z]:)?" + PathCharacter + @"*(?:[/\\]+" + PathCharacter + @"+)+[/\\]?", Linear);
+    private static readonly Regex PathLike = new(
+        @"[A-Za-z][A-Za-z0-9+.-]*://[^\s""'<>]+|(?:[A-Za-z]:)?" + PathCharacter + @"*(?:[/\\]+" + PathCharacter + @"+)+[/\\]?",
+        Linear
+    );
 
     private static readonly Regex PersonWithAddress = new(@"\p{L}[\p{L}.'-]*(?: \p{L}[\p{L}.'-]*){0,3} <\[redacted:email\]", Linear);
 

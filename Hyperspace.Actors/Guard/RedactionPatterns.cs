@@ -23,7 +23,12 @@ internal static class RedactionPatterns
             "${1}[redacted:token]",
             RegexOptions.IgnoreCase
         ),
-        CreateRule("token", @"(authorization\\*[""']?\s*[:=]\s*\\*[""']?(?:digest|aws4-hmac-sha256)\s)[^\r\n\[\]]+", "${1}[redacted:token]", RegexOptions.IgnoreCase),
+        CreateRule(
+            "token",
+            @"(authorization\\*[""']?\s*[:=]\s*\\*[""']?(?:digest|aws4-hmac-sha256)\s)[^\r\n\[\]]+",
+            "${1}[redacted:token]",
+            RegexOptions.IgnoreCase
+        ),
         CreateRule(
             "token",
             @"(authorization\\*[""']?\s*[:=]\s*\\*[""']?(?:[A-Za-z][A-Za-z0-9-]{1,20}\s+)?)([A-Za-z0-9._~+/=:-]{16,})",
@@ -37,7 +42,12 @@ internal static class RedactionPatterns
             "${1}[redacted:token]",
             RegexOptions.IgnoreCase
         ),
-        CreateRule("cookie", @"(\b(?:set-)?cookie\\*[""']?\s*[:=]\s*\\*[""']?)[^\s=;,""'\\\[\]]+=[^""'\\\r\n]+", "${1}[redacted:cookie]", RegexOptions.IgnoreCase),
+        CreateRule(
+            "cookie",
+            @"(\b(?:set-)?cookie\\*[""']?\s*[:=]\s*\\*[""']?)[^\s=;,""'\\\[\]]+=[^""'\\\r\n]+",
+            "${1}[redacted:cookie]",
+            RegexOptions.IgnoreCase
+        ),
         CreateRule("token", @"\beyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]*"),
         CreateRule("credentials", @"(\b[a-z][a-z0-9+.-]{0,31}://)[^\s/?#@""'\\<>:]*:[^\s/""'\\<>]*@", "${1}[redacted:credentials]@", RegexOptions.IgnoreCase),
         CreateRule(

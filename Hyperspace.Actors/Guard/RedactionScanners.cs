@@ -38,7 +38,14 @@ internal static class RedactionScanners
 
     /// <summary>All scanners, each with the kind that appears in its placeholder.</summary>
     public static IReadOnlyList<(string Kind, SecretScanner Find)> All { get; } =
-    [("iban", ScanIban), ("card", ScanCard), ("phone", ScanPhone), ("private-address", ScanPrivateIPv4), ("private-address", ScanPrivateIPv6), ("seed-phrase", ScanSeedPhrase)];
+    [
+        ("iban", ScanIban),
+        ("card", ScanCard),
+        ("phone", ScanPhone),
+        ("private-address", ScanPrivateIPv4),
+        ("private-address", ScanPrivateIPv6),
+        ("seed-phrase", ScanSeedPhrase),
+    ];
 
     /// <summary>
     /// Matches a payment card number with a known prefix, the corresponding length and a valid Luhn checksum. Groups may be separated by single spaces or

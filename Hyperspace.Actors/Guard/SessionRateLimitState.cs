@@ -28,7 +28,8 @@ internal sealed record SessionRateLimitState(DateTimeOffset WindowStart, int Win
     public int GetRepeatedFailures(string operation, string inputHash) => FailedCall == GetCallKey(operation, inputHash) ? Failures : 0;
 
     /// <summary>Records the start of an operation.</summary>
-    public SessionRateLimitState RecordStart(DateTimeOffset at) => IsInWindow(at) ? this with { WindowCount = WindowCount + 1 } : this with { WindowStart = at, WindowCount = 1 };
+    public SessionRateLimitState RecordStart(DateTimeOffset at) =>
+        IsInWindow(at) ? this with { WindowCount = WindowCount + 1 } : this with { WindowStart = at, WindowCount = 1 };
 
     /// <summary>Records the outcome of an operation.</summary>
     public SessionRateLimitState RecordCompletion(string operation, string? inputHash, TraceStep step)

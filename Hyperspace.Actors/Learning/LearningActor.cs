@@ -51,7 +51,9 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
                 taskTypes.Tell(new TaskTypeMessages.ResumeRuns(taskType));
             }
         });
-        Receive<Status.Failure>(failed => _log.Error(failed.Cause, "Failed to read the unfinished runs. They will be resumed when their task types are next used."));
+        Receive<Status.Failure>(failed =>
+            _log.Error(failed.Cause, "Failed to read the unfinished runs. They will be resumed when their task types are next used.")
+        );
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

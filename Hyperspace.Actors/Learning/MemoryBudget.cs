@@ -14,7 +14,13 @@ internal sealed class MemoryBudget<TOwner>
     private readonly ImmutableSortedDictionary<long, TOwner> _lruOrder;
     private readonly long _nextSequence;
 
-    private MemoryBudget(long limit, ImmutableDictionary<TOwner, Allocation> allocations, ImmutableSortedDictionary<long, TOwner> lruOrder, long nextSequence, long bytes)
+    private MemoryBudget(
+        long limit,
+        ImmutableDictionary<TOwner, Allocation> allocations,
+        ImmutableSortedDictionary<long, TOwner> lruOrder,
+        long nextSequence,
+        long bytes
+    )
     {
         _limit = limit;
         _allocations = allocations;
@@ -43,7 +49,11 @@ internal sealed class MemoryBudget<TOwner>
     public (MemoryBudget<TOwner> State, IReadOnlyList<TOwner> Evict) Use(TOwner owner, long bytes)
     {
         var without = Free(owner);
-        var (allocations, lruOrder, total) = (without._allocations.Add(owner, new Allocation(bytes, _nextSequence)), without._lruOrder.Add(_nextSequence, owner), without.Bytes + bytes);
+        var (allocations, lruOrder, total) = (
+            without._allocations.Add(owner, new Allocation(bytes, _nextSequence)),
+            without._lruOrder.Add(_nextSequence, owner),
+            without.Bytes + bytes
+        );
         var evicted = new List<TOwner>();
         while (total > _limit && lruOrder.Count > 1)
         {
@@ -61,5 +71,11 @@ internal sealed class MemoryBudget<TOwner>
     public MemoryBudget<TOwner> Free(TOwner owner) =>
         !_allocations.TryGetValue(owner, out var known)
             ? this
-            : new(_limit, _allocations.Remove(owner), known.Use is { } use ? _lruOrder.Remove(use) : _lruOrder, _nextSequence, Bytes - (known.Use is null ? 0 : known.Bytes));
+            : new(
+                _limit,
+                _allocations.Remove(owner),
+                known.Use is { } use ? _lruOrder.Remove(use) : _lruOrder,
+                _nextSequence,
+                Bytes - (known.Use is null ? 0 : known.Bytes)
+            );
 }

@@ -54,7 +54,9 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         _exchange = Context.Watch(
             Context.ActorOf(
                 ActorProps.Create(() =>
-                    new TrajectoryExchangeActor(taskType, services.Trajectories, envelope => TrajectoryTopicValidator.ValidateEnvelope(envelope, taskType) == null)
+                    new TrajectoryExchangeActor(taskType, services.Trajectories, envelope =>
+                        TrajectoryTopicValidator.ValidateEnvelope(envelope, taskType) == null
+                    )
                 ),
                 "exchange"
             )
@@ -189,7 +191,9 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     private void OnSharedEnvelopesChanged(TrajectoryMessages.SharedEnvelopesChanged changed)
     {
-        (_playbookEnvelopes, _contextEnvelopes) = Sender.Equals(_children!.Playbook) ? (changed.Envelopes, _contextEnvelopes) : (_playbookEnvelopes, changed.Envelopes);
+        (_playbookEnvelopes, _contextEnvelopes) = Sender.Equals(_children!.Playbook)
+            ? (changed.Envelopes, _contextEnvelopes)
+            : (_playbookEnvelopes, changed.Envelopes);
         if (_playbookEnvelopes is not null && _contextEnvelopes is not null)
         {
             IReadOnlyList<SignedEnvelope> all = [.. _playbookEnvelopes, .. _contextEnvelopes];

@@ -70,8 +70,11 @@ internal sealed class GroupCommit(MatrixStore store, Action schedule, Refusal fa
         }
         catch (DatabaseException e)
         {
-            var refusal = new Refusal(ErrorCodes.JournalFailed, $"The change was applied locally but not saved to the database. "
-                + $"The change is lost if this process exits before the database is available again. {e.Message}");
+            var refusal = new Refusal(
+                ErrorCodes.JournalFailed,
+                $"The change was applied locally but not saved to the database. "
+                    + $"The change is lost if this process exits before the database is available again. {e.Message}"
+            );
             pending.ForEach(w => w.ReplyTo?.Tell(refusal, ActorRefs.NoSender));
 
             // Callbacks without a caller to notify still run, because the local file has their changes.

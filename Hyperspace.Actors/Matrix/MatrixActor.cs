@@ -57,7 +57,10 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         var store = MatrixStore.Open(services.DataDirectory, out var resetReason);
         if (resetReason is not null)
         {
-            _log.Warning("The matrix is starting empty. The old database file was renamed because {0}. Gossiped data will be restored from neighbors.", resetReason);
+            _log.Warning(
+                "The matrix is starting empty. The old database file was renamed because {0}. Gossiped data will be restored from neighbors.",
+                resetReason
+            );
         }
 
         try
@@ -175,7 +178,10 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         if (ordinal == 0)
         {
             Sender.Tell(
-                new Refusal(ErrorCodes.TooLarge, $"This peer already has outcomes for the maximum of {MatrixModel.MaxCapabilities} capabilities and cannot add another.")
+                new Refusal(
+                    ErrorCodes.TooLarge,
+                    $"This peer already has outcomes for the maximum of {MatrixModel.MaxCapabilities} capabilities and cannot add another."
+                )
             );
             return;
         }

@@ -48,7 +48,10 @@ internal sealed class MatrixState : IDisposable
         var counters = store.LoadCounters();
         _eviction.Shrink();
         store.Commit();
-        Fusion = Fusion.Restore([.. Fusion.Mixtures.Select((_, i) => counters.GetValueOrDefault($"credit-{i}", -1))], (int)counters.GetValueOrDefault("trials", -1));
+        Fusion = Fusion.Restore(
+            [.. Fusion.Mixtures.Select((_, i) => counters.GetValueOrDefault($"credit-{i}", -1))],
+            (int)counters.GetValueOrDefault("trials", -1)
+        );
     }
 
     /// <summary>The backing store.</summary>
@@ -73,7 +76,8 @@ internal sealed class MatrixState : IDisposable
     public Fusion Fusion { get; private set; }
 
     /// <summary>The capabilities that have unpublished local outcomes.</summary>
-    public IEnumerable<string> Unpublished => _model.GetSums(_localPeerId).Where(s => s.Value.Outcomes > Proofs.GetProvenOutcomeCount(_localPeerId, s.Key)).Select(s => s.Key);
+    public IEnumerable<string> Unpublished =>
+        _model.GetSums(_localPeerId).Where(s => s.Value.Outcomes > Proofs.GetProvenOutcomeCount(_localPeerId, s.Key)).Select(s => s.Key);
 
     /// <summary>Returns the capabilities that match a query, best first.</summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded)

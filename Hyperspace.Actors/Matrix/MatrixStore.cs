@@ -178,7 +178,8 @@ internal sealed partial class MatrixStore : IDisposable
     }
 
     /// <summary>Executes a query, which also sees uncommitted changes. Close the reader before running the same statement again.</summary>
-    public SqliteDataReader Read(string sql, params ReadOnlySpan<(string Name, object Value)> parameters) => GetPreparedCommand(sql, parameters).ExecuteReader();
+    public SqliteDataReader Read(string sql, params ReadOnlySpan<(string Name, object Value)> parameters) =>
+        GetPreparedCommand(sql, parameters).ExecuteReader();
 
     public void Dispose()
     {

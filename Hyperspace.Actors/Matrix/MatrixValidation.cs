@@ -32,7 +32,10 @@ internal static class MatrixValidation
         vote switch
         {
             { Vote: not (1 or -1) } => new Refusal(ErrorCodes.InvalidParams, "Invalid vote: expected 1 or -1."),
-            _ when !MatrixGossip.IsCapabilityId(vote.Id) => new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a capability id returned by matrix.search."),
+            _ when !MatrixGossip.IsCapabilityId(vote.Id) => new Refusal(
+                ErrorCodes.InvalidParams,
+                "Invalid id: expected a capability id returned by matrix.search."
+            ),
             _ when !CanLearn(vote.Id, vote.Query) => new Refusal(
                 ErrorCodes.InvalidParams,
                 $"Invalid query: expected the original search text, with at least one searchable word and at most {MatrixGossip.MaxQueryLength} characters."

@@ -68,7 +68,10 @@ internal sealed class LocalNotes
 
     /// <summary>Returns the notes that match a filter, newest first.</summary>
     public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now) =>
-        Notes.Where(note => note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds())).OrderByDescending(note => note.WallMs).ThenByDescending(note => note.Seq);
+        Notes
+            .Where(note => note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()))
+            .OrderByDescending(note => note.WallMs)
+            .ThenByDescending(note => note.Seq);
 
     /// <summary>Searches the private notes and the shared notes separately.</summary>
     public (RecallResult Private, RecallResult Shared) Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit) =>
@@ -103,7 +106,10 @@ internal sealed class LocalNotes
         var text = command.Shared ? Redaction.Apply(command.Content) : command.Content;
         if (text.Length > MemoryLimits.MaxContentLength)
         {
-            return MemoryDecision.Refused(ErrorCodes.TooLarge, "The note exceeds the maximum length after its secrets are replaced with redaction placeholders. Split it into several notes.");
+            return MemoryDecision.Refused(
+                ErrorCodes.TooLarge,
+                "The note exceeds the maximum length after its secrets are replaced with redaction placeholders. Split it into several notes."
+            );
         }
 
         var content = new MemoryContent
@@ -113,7 +119,9 @@ internal sealed class LocalNotes
             Tags = { command.Tags ?? [] },
         };
         var session = new SessionId(command.SessionId);
-        var (set, scope) = command.Shared ? (_shared, MemoryScope.ForSharedNotes(_localPeerId, session)) : (_private, _encryption.GetScope(_localPeerId, session));
+        var (set, scope) = command.Shared
+            ? (_shared, MemoryScope.ForSharedNotes(_localPeerId, session))
+            : (_private, _encryption.GetScope(_localPeerId, session));
         var item = new MemoryItem
         {
             Scope = GetScopeKey(scope),
@@ -164,7 +172,10 @@ internal sealed class LocalNotes
         {
             return NoteId.Parse(command.Id) is { } id && Find(id.EnvelopeId) is var (note, _, _)
                 ? new MemoryDecision([CreateForgetRecord(note.Scope, [note.Id], 0)])
-                : MemoryDecision.Refused(ErrorCodes.NotFound, "This peer has no note with this id. Only a note's author can forget it. Call memory.list to list your notes.");
+                : MemoryDecision.Refused(
+                    ErrorCodes.NotFound,
+                    "This peer has no note with this id. Only a note's author can forget it. Call memory.list to list your notes."
+                );
         }
 
         var session = NoteFilter.HashName(command.SessionId ?? "");
@@ -209,7 +220,10 @@ internal sealed class LocalNotes
                 $"content has {command.Content.Length} characters; the maximum is {MemoryLimits.MaxContentLength}. "
                     + $"Split it into several notes, which also improves search results."
             ),
-            { SessionId.Length: > MemoryLimits.MaxNameLength } => new Refusal(ErrorCodes.InvalidParams, $"sessionId exceeds the maximum of {MemoryLimits.MaxNameLength} characters."),
+            { SessionId.Length: > MemoryLimits.MaxNameLength } => new Refusal(
+                ErrorCodes.InvalidParams,
+                $"sessionId exceeds the maximum of {MemoryLimits.MaxNameLength} characters."
+            ),
             _ when tags.Count > MemoryLimits.MaxTags || tags.Any(tag => tag.Length is 0 or > MemoryLimits.MaxNameLength) => new Refusal(
                 ErrorCodes.InvalidParams,
                 $"Invalid tags: expected at most {MemoryLimits.MaxTags} tags of 1 to {MemoryLimits.MaxNameLength} characters each."

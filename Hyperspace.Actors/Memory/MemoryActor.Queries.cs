@@ -37,7 +37,12 @@ internal sealed partial class MemoryActor
     private void OnRecallFailed(RecallFailed failed)
     {
         _log.Warning(failed.Cause, "Network memory search failed");
-        Sender.Tell(new Refusal(ErrorCodes.Internal, "The network search failed. See the peer's log for the cause, or use the scope \"mine\", which does not need the network."));
+        Sender.Tell(
+            new Refusal(
+                ErrorCodes.Internal,
+                "The network search failed. See the peer's log for the cause, or use the scope \"mine\", which does not need the network."
+            )
+        );
     }
 
     private void OnRecall(MemoryCommands.Recall recall)

@@ -14,7 +14,14 @@ internal sealed partial class MemoryActor
 
     private void RegisterRepairHandlers()
     {
-        Receive<Replicated>(replicated => _repairs.RecordReplication(replicated.Vnode, GetReplicaSetKey(replicated.Vnode), replicated.IsComplete, _notes.GetRecordIds(replicated.Vnode).Count == 1));
+        Receive<Replicated>(replicated =>
+            _repairs.RecordReplication(
+                replicated.Vnode,
+                GetReplicaSetKey(replicated.Vnode),
+                replicated.IsComplete,
+                _notes.GetRecordIds(replicated.Vnode).Count == 1
+            )
+        );
         Receive<RepairDue>(_ =>
         {
             ScheduleRepair();

@@ -37,7 +37,9 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         (_replicator, _network) = (new RecordReplicator(services, _replicaClient), new NetworkRecall(services, _replicaClient));
         _repairs = new ReplicaRepairTracker(RetryIntervals * services.Options.AnnounceInterval);
         _reranker = services.Embedder is { } model
-            ? new NoteReranker(model, services.Time, reason => _log.Info("The embedding model returned no vector, so notes were ranked by keywords only: {0}", reason))
+            ? new NoteReranker(model, services.Time, reason =>
+                _log.Info("The embedding model returned no vector, so notes were ranked by keywords only: {0}", reason)
+            )
             : null;
         Receive<LocalNotes>(notes =>
         {
@@ -52,7 +54,10 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
 
     /// <summary>The refusal that is returned while the memory database file cannot be written.</summary>
     public static Refusal WriteFailedRefusal { get; } =
-        new(ErrorCodes.JournalFailed, "The memory database file is unavailable, and nothing was done. Check that the disk has free space, and see the log for the cause.");
+        new(
+            ErrorCodes.JournalFailed,
+            "The memory database file is unavailable, and nothing was done. Check that the disk has free space, and see the log for the cause."
+        );
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -120,7 +125,10 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         var pages = new List<IReadOnlyList<ReadOnlyMemory<byte>>>();
         foreach (
-            var batch in _services.Current.Value.Ring.Members.Select(member => member.Peer).Where(peer => peer != _services.LocalPeerId).Chunk(MemoryLimits.MaxQueriedPeers)
+            var batch in _services
+                .Current.Value.Ring.Members.Select(member => member.Peer)
+                .Where(peer => peer != _services.LocalPeerId)
+                .Chunk(MemoryLimits.MaxQueriedPeers)
         )
         {
             pages.AddRange(await Task.WhenAll(batch.Select(peer => _replicaClient.GetAuthoredRecordsAsync(peer, _stopping.Token))).ConfigureAwait(false));
@@ -171,7 +179,9 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         await _services.Store.WriteAsync(change).ConfigureAwait(false);
         FaultPoints.Hit("memory.written");
-        var results = await Task.WhenAll(records.GroupBy(record => record.Scope.Vnode).Select(vnodeRecords => ReplicateAsync(vnodeRecords.Key, [.. vnodeRecords])))
+        var results = await Task.WhenAll(
+                records.GroupBy(record => record.Scope.Vnode).Select(vnodeRecords => ReplicateAsync(vnodeRecords.Key, [.. vnodeRecords]))
+            )
             .ConfigureAwait(false);
         return reply(records, change, results.FirstOrDefault());
     }
@@ -198,7 +208,8 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
 
         try
         {
-            return await _replicaHost.Ask<object>(new ShardMessages.Put(vnode, records), MemoryServices.Timeout, _stopping.Token).ConfigureAwait(false) is Akka.Done;
+            return await _replicaHost.Ask<object>(new ShardMessages.Put(vnode, records), MemoryServices.Timeout, _stopping.Token).ConfigureAwait(false)
+                is Akka.Done;
         }
         catch (AskTimeoutException)
         {
@@ -210,14 +221,20 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         if (e.GetBaseException() is OperationCanceledException)
         {
-            return new Refusal(ErrorCodes.Internal, "The memory component is restarting, and the note may or may not have been stored. Check with memory.list.");
+            return new Refusal(
+                ErrorCodes.Internal,
+                "The memory component is restarting, and the note may or may not have been stored. Check with memory.list."
+            );
         }
 
         if (e is DatabaseException)
         {
             // The local file and the in-memory state both have the change, so reloading would not help.
-            return new Refusal(ErrorCodes.JournalFailed, $"The change was applied locally but not saved to the database. "
-                + $"The change is lost if this process exits before the database is available again. {e.Message}");
+            return new Refusal(
+                ErrorCodes.JournalFailed,
+                $"The change was applied locally but not saved to the database. "
+                    + $"The change is lost if this process exits before the database is available again. {e.Message}"
+            );
         }
 
         _self.Tell(new WriteFailed(e, this));

@@ -139,7 +139,8 @@ public static class MemoryExtensions
         }
 
         var after = Convert.ToHexStringLower(request.After.Span);
-        var page = await Task.Run(() => store.GetByAuthor(call.Caller.ToString(), (int)Math.Min(request.Vnode, MemoryLimits.VnodeCount), after)).ConfigureAwait(false);
+        var page = await Task.Run(() => store.GetByAuthor(call.Caller.ToString(), (int)Math.Min(request.Vnode, MemoryLimits.VnodeCount), after))
+            .ConfigureAwait(false);
         var reply = new MemoryOwnReply { Envelopes = { page.Select(held => UnsafeByteOperations.UnsafeWrap(held.Record.Bytes)) } };
         if (page is [.., var last])
         {
@@ -150,7 +151,12 @@ public static class MemoryExtensions
     }
 
     /// <summary>Verifies and stores incoming records. Verification runs outside the actors, so that they stay responsive.</summary>
-    private static async Task<MemoryPutReply> PutAsync(MemoryPutRequest request, MemoryServices services, IActorRef replicaHost, CancellationToken cancellationToken)
+    private static async Task<MemoryPutReply> PutAsync(
+        MemoryPutRequest request,
+        MemoryServices services,
+        IActorRef replicaHost,
+        CancellationToken cancellationToken
+    )
     {
         var records = new List<MemoryRecord>();
         foreach (var envelope in request.Envelopes)

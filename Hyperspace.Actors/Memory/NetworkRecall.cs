@@ -64,7 +64,8 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
         var plan = new RecallPlan(services.Current.Value);
         for (var round = 0; round < MaxRounds && plan.Next() is { Count: > 0 } next; round++)
         {
-            var pending = next.Select(query => (Query: query, Reply: QueryAsync(query, baseRequest, GetEnclosedRecordCount(query, wanted), cancellationToken))).ToList();
+            var pending = next.Select(query => (Query: query, Reply: QueryAsync(query, baseRequest, GetEnclosedRecordCount(query, wanted), cancellationToken)))
+                .ToList();
             local ??= searchLocal();
             foreach (var (query, replyTask) in pending)
             {
@@ -121,7 +122,8 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
             if (incomplete.Count > 0)
             {
                 // Query concurrently, because a stalled peer uses its entire timeout.
-                var completeResults = await Task.WhenAll(incomplete.Select(peerResult => QueryWithAllRecordsAsync(peerResult, baseRequest, cancellationToken))).ConfigureAwait(false);
+                var completeResults = await Task.WhenAll(incomplete.Select(peerResult => QueryWithAllRecordsAsync(peerResult, baseRequest, cancellationToken)))
+                    .ConfigureAwait(false);
                 peerResults.RemoveAll(incomplete.Contains);
                 peerResults.AddRange(completeResults.OfType<PeerResult>());
                 continue;

@@ -30,7 +30,15 @@ internal sealed class RecordReplicator(MemoryServices services, ReplicaClient re
     {
         var preferenceList = services.Current.Value.Ring.PreferenceList(vnode);
         var others = preferenceList.Where(peer => peer != services.LocalPeerId).ToList();
-        return (others, Math.Min(others.Count, preferenceList.Take(MemoryLimits.ReplicationFactor).Contains(services.LocalPeerId) ? MemoryLimits.ReplicationFactor - 1 : MemoryLimits.ReplicationFactor));
+        return (
+            others,
+            Math.Min(
+                others.Count,
+                preferenceList.Take(MemoryLimits.ReplicationFactor).Contains(services.LocalPeerId)
+                    ? MemoryLimits.ReplicationFactor - 1
+                    : MemoryLimits.ReplicationFactor
+            )
+        );
     }
 
     /// <summary>Writes records to a vnode's replicas. For each replica that fails, the next peer in the preference list is used.</summary>
@@ -48,7 +56,9 @@ internal sealed class RecordReplicator(MemoryServices services, ReplicaClient re
                     return Unreachable;
                 }
 
-                return missing.Count == 0 ? null : await replicaClient.PutAsync(peer, services.Store.Find(null, [.. missing]), cancellationToken).ConfigureAwait(false);
+                return missing.Count == 0
+                    ? null
+                    : await replicaClient.PutAsync(peer, services.Store.Find(null, [.. missing]), cancellationToken).ConfigureAwait(false);
             },
             cancellationToken
         );
@@ -74,7 +84,10 @@ internal sealed class RecordReplicator(MemoryServices services, ReplicaClient re
 
             var hasQuorum = replicaCount >= MemoryLimits.WriteQuorum;
             var nextResult = results.Reader.ReadAsync(cancellationToken).AsTask();
-            if (hasQuorum && await Task.WhenAny(nextResult, Task.Delay(LastReplicaTimeout, services.Time, cancellationToken)).ConfigureAwait(false) != nextResult)
+            if (
+                hasQuorum
+                && await Task.WhenAny(nextResult, Task.Delay(LastReplicaTimeout, services.Time, cancellationToken)).ConfigureAwait(false) != nextResult
+            )
             {
                 return new ReplicationResult(replicaCount, false, refused);
             }

@@ -96,6 +96,7 @@ public static class MicropaymentsExtensions
                     );
                     return id => ActorProps.Create(() => new PayeeChannelActor(new ChannelId(id), payee, registry));
                 },
-                message => message is ICallCommand call && ChannelIds.IsValidId(call.EntityId) ? call.EntityId : (message as IPayeeChannelMessage)?.ChannelId.Value
+                message =>
+                    message is ICallCommand call && ChannelIds.IsValidId(call.EntityId) ? call.EntityId : (message as IPayeeChannelMessage)?.ChannelId.Value
             );
 }

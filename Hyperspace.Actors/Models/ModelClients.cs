@@ -25,7 +25,8 @@ internal static class ModelClients
             ? CreateOllamaClient(endpoint, maxResponseBytes)
             : CreateOpenAiClient(endpoint, maxResponseBytes).GetEmbeddingClient(endpoint.Model).AsIEmbeddingGenerator();
 
-    private static OllamaApiClient CreateOllamaClient(ModelEndpoint endpoint, int maxResponseBytes) => new(ModelHttp.Create(endpoint, maxResponseBytes), endpoint.Model);
+    private static OllamaApiClient CreateOllamaClient(ModelEndpoint endpoint, int maxResponseBytes) =>
+        new(ModelHttp.Create(endpoint, maxResponseBytes), endpoint.Model);
 
     private static OpenAIClient CreateOpenAiClient(ModelEndpoint endpoint, int maxResponseBytes) =>
         new(

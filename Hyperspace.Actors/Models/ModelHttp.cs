@@ -48,7 +48,8 @@ internal static class ModelHttp
             _ => failure.GetType().Name,
         };
 
-    private sealed class EndpointHandler(HttpMessageHandler inner, string? key, int limit) : ResponseWrappingHandler(inner, (body, _) => new BoundedStream(body, limit))
+    private sealed class EndpointHandler(HttpMessageHandler inner, string? key, int limit)
+        : ResponseWrappingHandler(inner, (body, _) => new BoundedStream(body, limit))
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {

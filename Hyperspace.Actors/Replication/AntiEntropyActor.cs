@@ -170,8 +170,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         ScheduleSync();
     }
 
-    private void ScheduleSync() =>
-        Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, _services.SyncInterval * (0.5 + _services.Random.NextDouble()));
+    private void ScheduleSync() => Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, _services.SyncInterval * (0.5 + _services.Random.NextDouble()));
 
     private void StartNextSync()
     {
@@ -203,8 +202,8 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
                     // Store records only after they are merged, because a stored record is never requested again.
                     var missed = new GossipBatch([.. records.Select(e => new GossipReceived(_set.Topic, e.Author.ToString(), e.Bytes.ToArray()))]);
                     return (records.Count == 0 || await _set.Consumer.Ask<object>(missed, AskTimeout, cancellationToken).ConfigureAwait(false) is Akka.Done)
-                        && await self.Ask<object>(new SyncBatchMerged(records, [.. wanted[false].Select(e => e.Id)]), AskTimeout, cancellationToken).ConfigureAwait(false)
-                            is Akka.Done;
+                        && await self.Ask<object>(new SyncBatchMerged(records, [.. wanted[false].Select(e => e.Id)]), AskTimeout, cancellationToken)
+                            .ConfigureAwait(false) is Akka.Done;
                 },
                 cancellationToken
             )

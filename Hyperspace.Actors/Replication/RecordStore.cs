@@ -5,9 +5,9 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Stores the signed records of one set unchanged, so that they can be served to neighbors. The store holds up to <see cref="MaxTrustedRecords"/> records from trusted
-/// authors and <see cref="MaxUntrustedRecords"/> from other authors. Eviction keeps every author's newest record before any author's second-newest. A lost store is
-/// restored from neighbors. This type is not thread-safe.
+/// Stores the signed records of one set unchanged, so that they can be served to neighbors. The store holds up to <see cref="MaxTrustedRecords"/> records from
+/// trusted authors and <see cref="MaxUntrustedRecords"/> from other authors. Eviction keeps every author's newest record before any author's second-newest. A
+/// lost store is restored from neighbors. This type is not thread-safe.
 /// </summary>
 internal sealed class RecordStore : IDisposable
 {

@@ -74,8 +74,8 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     }
 
     /// <summary>
-    /// Processes the reply to the last request. The caller handles the reply's envelopes and must accept only those for which <see cref="WasRequested"/> returns
-    /// true.
+    /// Processes the reply to the last request. The caller handles the reply's envelopes and must accept only those for which <see cref="WasRequested"/>
+    /// returns true.
     /// </summary>
     public void Process(SetSyncReply reply)
     {

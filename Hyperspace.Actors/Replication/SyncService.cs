@@ -52,7 +52,10 @@ internal sealed class SyncService<TRequest, TReply>(
             var request = parser.ParseFrom(payload.Span);
             return isValid(request)
                 ? request
-                : throw new RpcException(RpcStatus.InvalidArgument, $"Invalid {typeof(TRequest).Name}: the set name is invalid, or the ids are malformed or too many.");
+                : throw new RpcException(
+                    RpcStatus.InvalidArgument,
+                    $"Invalid {typeof(TRequest).Name}: the set name is invalid, or the ids are malformed or too many."
+                );
         }
         catch (InvalidProtocolBufferException e)
         {

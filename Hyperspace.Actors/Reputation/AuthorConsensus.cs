@@ -125,7 +125,9 @@ internal static class AuthorConsensus
             r += order >= 0 ? 1 : 0;
         }
 
-        return sharedKeys == 0 ? 0 : Math.Clamp(((2 * agreed) - sharedKeys) / Math.Sqrt(sharedKeys) / FullVoteDeviations, -1, 1) * Math.Min(1, sharedKeys / TrustRules.MinEvidence);
+        return sharedKeys == 0
+            ? 0
+            : Math.Clamp(((2 * agreed) - sharedKeys) / Math.Sqrt(sharedKeys) / FullVoteDeviations, -1, 1) * Math.Min(1, sharedKeys / TrustRules.MinEvidence);
     }
 
     /// <summary>

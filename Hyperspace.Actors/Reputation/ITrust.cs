@@ -12,8 +12,8 @@ internal interface ITrust
     double GetWeight(string peerId);
 
     /// <summary>
-    /// Returns the earned part of <see cref="GetWeight"/>, from 0 to 1. The result is 0 if the weight is only provisional because no peer can confirm the author
-    /// yet.
+    /// Returns the earned part of <see cref="GetWeight"/>, from 0 to 1. The result is 0 if the weight is only provisional because no peer can confirm the
+    /// author yet.
     /// </summary>
     double GetEarnedWeight(string peerId);
 

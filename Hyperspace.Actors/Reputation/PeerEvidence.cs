@@ -42,8 +42,8 @@ internal sealed record PeerEvidence
     public Tally RunAgreement => Replays.Where(r => ReplaySources.IsTaskType(r.Key)).Aggregate(default(Tally), (sum, r) => sum + r.Value);
 
     /// <summary>
-    /// The combination of <see cref="MatrixAgreement"/> and <see cref="RunAgreement"/>. Both describe the same outcomes, so each count is the maximum of the two instead of their
-    /// sum.
+    /// The combination of <see cref="MatrixAgreement"/> and <see cref="RunAgreement"/>. Both describe the same outcomes, so each count is the maximum of the
+    /// two instead of their sum.
     /// </summary>
     public Tally Agreement => new(Math.Max(MatrixAgreement.For, RunAgreement.For), Math.Max(MatrixAgreement.Against, RunAgreement.Against));
 
@@ -74,7 +74,10 @@ internal sealed record PeerEvidence
         var before = Predictions;
         var next = this with { Replays = Replays.SetItem(source, tally) };
         var added = new Tally(Math.Max(0, next.Predictions.For - before.For), Math.Max(0, next.Predictions.Against - before.Against));
-        next = next with { RecentPredictions = RecentPredictions.CappedAt(Math.Max(0, TrustRules.RecentWindow - added.Count)) + added.CappedAt(TrustRules.RecentWindow) };
+        next = next with
+        {
+            RecentPredictions = RecentPredictions.CappedAt(Math.Max(0, TrustRules.RecentWindow - added.Count)) + added.CappedAt(TrustRules.RecentWindow),
+        };
         if (LieDetectedAt is not null)
         {
             next = next with { PredictionsSinceLie = PredictionsSinceLie + added };

@@ -208,7 +208,8 @@ public static class Ratings
     private static string ValidateTime(VerifiedRating verified, DateTimeOffset now) =>
         verified.Entry switch
         {
-            { PaidAt: var paid, RatedAt: var rated } when (paid > rated ? paid : rated) > now + SignedEnvelope.MaxClockSkew => "the rating or its receipt is dated in the future",
+            { PaidAt: var paid, RatedAt: var rated } when (paid > rated ? paid : rated) > now + SignedEnvelope.MaxClockSkew =>
+                "the rating or its receipt is dated in the future",
             { PaidAt: var paid } when now - paid > MaxAge => $"the receipt is more than {MaxAge.TotalDays:0} days old",
             _ => "",
         };

@@ -78,7 +78,11 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     }
 
     private PeerReputation GetReputation(string peerId) =>
-        new(peerId, _currentTrust.Table.GetReputation(peerId), _state.GetEvidence(peerId).LieDetectedAt is not null && _currentTrust.Table.GetEarnedWeight(peerId) == 0);
+        new(
+            peerId,
+            _currentTrust.Table.GetReputation(peerId),
+            _state.GetEvidence(peerId).LieDetectedAt is not null && _currentTrust.Table.GetEarnedWeight(peerId) == 0
+        );
 
     /// <summary>The refusal that is returned while the journal is not writable.</summary>
     public static Refusal JournalFailed { get; } =

@@ -25,8 +25,8 @@ internal static class ReputationEviction
     }
 
     /// <summary>
-    /// Returns the ratings to evict so that <paramref name="retainCount"/> remain, grouped by rated peer. Ratings from untrusted raters are evicted first, then the
-    /// oldest ratings of the most active raters. This peer's ratings are never evicted.
+    /// Returns the ratings to evict so that <paramref name="retainCount"/> remain, grouped by rated peer. Ratings from untrusted raters are evicted first, then
+    /// the oldest ratings of the most active raters. This peer's ratings are never evicted.
     /// </summary>
     public static ILookup<string, (string Rater, string ReceiptId)> SelectRatings(ReputationState state, int retainCount, DateTimeOffset now)
     {
@@ -35,7 +35,8 @@ internal static class ReputationEviction
             .Peers.SelectMany(p => p.Value.Ratings.Raters.SelectMany(r => r.Value.Values.Select(entry => (Ratee: p.Key, Rater: r.Key, Entry: entry))))
             .GroupBy(r => r.Rater, StringComparer.Ordinal)
             .SelectMany(raterRatings =>
-                raterRatings.OrderByDescending(r => r.Entry.Stamp)
+                raterRatings
+                    .OrderByDescending(r => r.Entry.Stamp)
                     .ThenBy(r => r.Ratee, StringComparer.Ordinal)
                     .ThenBy(r => r.Entry.ReceiptId, StringComparer.Ordinal)
                     .Select(

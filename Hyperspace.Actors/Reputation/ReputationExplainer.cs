@@ -33,7 +33,9 @@ internal static class ReputationExplainer
 
         if (record.RecentPredictions is { Count: > 0 } recent && recent.UpperBound(2) < 0.5)
         {
-            reasons.Add(CreateReason("replay", recent, $"The peer's recent predictions of local outcomes were wrong in {recent.Against:0} of {recent.Count:0} cases."));
+            reasons.Add(
+                CreateReason("replay", recent, $"The peer's recent predictions of local outcomes were wrong in {recent.Against:0} of {recent.Count:0} cases.")
+            );
         }
 
         if (record.Consensus is { Count: > 0 } consensus)
@@ -70,8 +72,8 @@ internal static class ReputationExplainer
                     ratings,
                     otherRaters == 0
                         ? $"The local agent rated the peer."
-                        : $"{(isRatedLocally ? "The local agent and " : "")}{otherRaters} other {(otherRaters == 1 ? "peer" : "peers")} with receipts rated the peer. "
-                            + $"Each rater counts at most once and is weighted by trust."
+                        : $"{(isRatedLocally ? "The local agent and " : "")}{otherRaters} other {(otherRaters == 1 ? "peer" : "peers")} with "
+                            + $"receipts rated the peer. Each rater counts at most once and is weighted by trust."
                 )
             );
         }
@@ -82,8 +84,9 @@ internal static class ReputationExplainer
                 CreateReason(
                     "caught",
                     record.PredictionsSinceLie,
-                    $"The peer's outcomes were found to be false on {caught.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)} "
-                        + $"UTC. Since then it has made {record.PredictionsSinceLie.For:0} correct and {record.PredictionsSinceLie.Against:0} incorrect predictions."
+                    $"The peer's outcomes were found to be false on "
+                        + $"{caught.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)} UTC. Since then it has made "
+                        + $"{record.PredictionsSinceLie.For:0} correct and {record.PredictionsSinceLie.Against:0} incorrect predictions."
                 )
             );
         }
@@ -104,5 +107,6 @@ internal static class ReputationExplainer
                 + $"after {state.RequiredConfirmations} independent peers agree with it.",
         };
 
-    private static ReputationReason CreateReason(string kind, Tally tally, string text) => new(kind, Math.Round(tally.For, 3), Math.Round(tally.Against, 3), text);
+    private static ReputationReason CreateReason(string kind, Tally tally, string text) =>
+        new(kind, Math.Round(tally.For, 3), Math.Round(tally.Against, 3), text);
 }

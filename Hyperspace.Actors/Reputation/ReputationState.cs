@@ -170,7 +170,12 @@ internal sealed class ReputationState
         return peers.Count == 0
             ? Refused("No receipt was found for this session or request. Rate the provider by its peerId instead.")
             : (
-                peers.ConvertAll(p => new RatingAccepted(p, Self, new RatingEntry(LocalRatingId, command.Value, (ulong)RatingBook.FullWeightMicroUnits, now, stamp), now)
+                peers.ConvertAll(p => new RatingAccepted(
+                    p,
+                    Self,
+                    new RatingEntry(LocalRatingId, command.Value, (ulong)RatingBook.FullWeightMicroUnits, now, stamp),
+                    now
+                )
                 {
                     Scope = GetScope(command),
                     RatedId = command.SessionId?.Value ?? command.RequestId,
@@ -283,7 +288,13 @@ internal sealed class ReputationState
     {
         var before = GetEvidence(peerId);
         var after = change(before);
-        return new ReputationState(Self, RequiredConfirmations, _peers.SetItem(peerId, after), _ratingCount - before.Ratings.Count + after.Ratings.Count, _receipts);
+        return new ReputationState(
+            Self,
+            RequiredConfirmations,
+            _peers.SetItem(peerId, after),
+            _ratingCount - before.Ratings.Count + after.Ratings.Count,
+            _receipts
+        );
     }
 
     private ReputationState EnforceLimits(DateTimeOffset now)
@@ -292,7 +303,13 @@ internal sealed class ReputationState
         if (_peers.Count > ReputationLimits.MaxPeers)
         {
             var evicted = ReputationEviction.SelectPeers(this, _peers.Count - ReputationLimits.MaxPeers, now).ToList();
-            state = new ReputationState(Self, RequiredConfirmations, _peers.RemoveRange(evicted), _ratingCount - evicted.Sum(p => GetEvidence(p).Ratings.Count), _receipts);
+            state = new ReputationState(
+                Self,
+                RequiredConfirmations,
+                _peers.RemoveRange(evicted),
+                _ratingCount - evicted.Sum(p => GetEvidence(p).Ratings.Count),
+                _receipts
+            );
         }
 
         return state._ratingCount <= ReputationLimits.MaxRatings

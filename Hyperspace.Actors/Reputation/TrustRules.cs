@@ -42,7 +42,11 @@ internal static class TrustRules
         return IsWorseThanChance(watched)
             || (
                 record.LieDetectedAt is null
-                && (IsWorseThanChance(record.MatrixAgreement) || IsWorseThanChance(record.RunAgreement) || IsWorseThanChance(record.Replays.GetValueOrDefault(ReplaySources.Recent)))
+                && (
+                    IsWorseThanChance(record.MatrixAgreement)
+                    || IsWorseThanChance(record.RunAgreement)
+                    || IsWorseThanChance(record.Replays.GetValueOrDefault(ReplaySources.Recent))
+                )
             );
     }
 

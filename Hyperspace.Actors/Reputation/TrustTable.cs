@@ -52,20 +52,27 @@ internal sealed class TrustTable
         var strangerWeight = rawScores.Values.Count(raw => raw > 0) < state.RequiredConfirmations ? TrustRules.ProvisionalWeight : 0;
         double Earned(string peerId) =>
             peerId == state.Self ? 1
-            : rawScores.TryGetValue(peerId, out var raw) ? Math.Min(1, raw / reference) * TrustRules.GetVerificationFactor(state.GetEvidence(peerId), state.RequiredConfirmations)
+            : rawScores.TryGetValue(peerId, out var raw)
+                ? Math.Min(1, raw / reference) * TrustRules.GetVerificationFactor(state.GetEvidence(peerId), state.RequiredConfirmations)
             : 0;
         var rows = state.Peers.ToFrozenDictionary(
             p => p.Key,
             p =>
             {
                 var earned = Earned(p.Key);
-                var weight = earned > 0 || TrustRules.HasEvidence(p.Value, state.RequiredConfirmations) || TrustRules.IsDoubted(p.Value) ? earned : strangerWeight;
+                var weight =
+                    earned > 0 || TrustRules.HasEvidence(p.Value, state.RequiredConfirmations) || TrustRules.IsDoubted(p.Value) ? earned : strangerWeight;
                 var (reputation, hasNegative) = ComputeReputation(p.Value, earned, p.Value.Ratings.GetWeightedTally(Earned, now), now);
                 return new Row(earned, weight, reputation, verified.Contains(p.Key) ? earned : 0, hasNegative);
             },
             StringComparer.Ordinal
         );
-        return new TrustTable(state.Self, rows, strangerWeight, TrustRules.GetUnverifiedWitnessWeight(rows.Values.Sum(r => r.Verified), state.RequiredConfirmations));
+        return new TrustTable(
+            state.Self,
+            rows,
+            strangerWeight,
+            TrustRules.GetUnverifiedWitnessWeight(rows.Values.Sum(r => r.Verified), state.RequiredConfirmations)
+        );
     }
 
     /// <summary>Returns the weight of an author's experience, from 0 to 1.</summary>

@@ -53,7 +53,11 @@ internal sealed partial class SessionActor
     private void WatchPayment(SessionEvents.AmountReserved reservation)
     {
         if (Context.System.Settings.HasCluster && IsPayment(reservation))
-            Timers.StartSingleTimer(reservation.ReservationId, new PollPayment(reservation.ReservationId, _options.InitialResolveDelay), _options.PaymentTimeout);
+            Timers.StartSingleTimer(
+                reservation.ReservationId,
+                new PollPayment(reservation.ReservationId, _options.InitialResolveDelay),
+                _options.PaymentTimeout
+            );
     }
 
     private static bool IsPayment(SessionEvents.AmountReserved reservation) =>

@@ -186,7 +186,12 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         if (_pendingRecalls.Count == SessionLimits.MaxWaiters)
         {
             _pendingRecalls[0]
-                .ReplyTo.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many callers are waiting for operations of this session; the maximum is {SessionLimits.MaxWaiters}. Retry later."));
+                .ReplyTo.Tell(
+                    new Refusal(
+                        ErrorCodes.RateLimited,
+                        $"Too many callers are waiting for operations of this session; the maximum is {SessionLimits.MaxWaiters}. Retry later."
+                    )
+                );
             _pendingRecalls.RemoveAt(0);
         }
 

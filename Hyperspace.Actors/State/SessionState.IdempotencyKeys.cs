@@ -36,7 +36,9 @@ internal sealed partial record SessionState
         {
             IdempotentOperations = operations.ToImmutableDictionary(operation => operation.Reserved.IdempotencyKey!, StringComparer.Ordinal),
             CachedResultBytes = operations.Sum(operation => GetResultBytes(operation.Answer)),
-            CachedKeysByStep = operations.Where(o => o.Answer?.Outcome is not null).ToImmutableSortedDictionary(o => o.Step!.Value, o => o.Reserved.IdempotencyKey!),
+            CachedKeysByStep = operations
+                .Where(o => o.Answer?.Outcome is not null)
+                .ToImmutableSortedDictionary(o => o.Step!.Value, o => o.Reserved.IdempotencyKey!),
         };
 
     /// <summary>Returns the reply to a recall, or null if the recall must wait for an in-flight operation.</summary>
@@ -75,7 +77,10 @@ internal sealed partial record SessionState
         }
 
         var lost = Trace[at];
-        var step = SessionLimits.TruncateStep(restore.Step, SessionLimits.MaxTraceTextBytes - TraceTextBytes + SessionLimits.GetTextBytes(lost)) with { Cost = lost.Cost };
+        var step = SessionLimits.TruncateStep(restore.Step, SessionLimits.MaxTraceTextBytes - TraceTextBytes + SessionLimits.GetTextBytes(lost)) with
+        {
+            Cost = lost.Cost,
+        };
         return SessionDecision.FromEvent(new SessionEvents.Restored(restore.IdempotencyKey, step, LimitResultSize(restore.Result)!));
     }
 
@@ -99,7 +104,10 @@ internal sealed partial record SessionState
 
     private SessionState CacheResult(string key, int step, KeptAnswer? result)
     {
-        var (keyed, bytes) = (IdempotentOperations.SetItem(key, IdempotentOperations[key] with { Step = step, Answer = result }), CachedResultBytes + GetResultBytes(result));
+        var (keyed, bytes) = (
+            IdempotentOperations.SetItem(key, IdempotentOperations[key] with { Step = step, Answer = result }),
+            CachedResultBytes + GetResultBytes(result)
+        );
         var cachedKeysByStep = result?.Outcome is null ? CachedKeysByStep : CachedKeysByStep.SetItem(step, key);
         while (bytes > SessionLimits.MaxResultCacheBytes)
         {
@@ -117,7 +125,8 @@ internal sealed partial record SessionState
         };
     }
 
-    private static KeptAnswer? LimitResultSize(KeptAnswer? result) => result?.CalculateSize() > SessionLimits.MaxCachedResultBytes ? ToReceiptOnly(result) : result;
+    private static KeptAnswer? LimitResultSize(KeptAnswer? result) =>
+        result?.CalculateSize() > SessionLimits.MaxCachedResultBytes ? ToReceiptOnly(result) : result;
 
     private static KeptAnswer ToReceiptOnly(KeptAnswer result) => new() { Receipt = result.Receipt };
 

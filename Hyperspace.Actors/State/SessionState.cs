@@ -90,7 +90,9 @@ internal sealed partial record SessionState
             {
                 Reserved = state.Reserved + reserved.Amount,
                 Open = state.Open.Add(reserved.ReservationId, reserved),
-                IdempotentOperations = reserved.IdempotencyKey is { } key ? state.IdempotentOperations.Add(key, new IdempotentOperation(reserved)) : state.IdempotentOperations,
+                IdempotentOperations = reserved.IdempotencyKey is { } key
+                    ? state.IdempotentOperations.Add(key, new IdempotentOperation(reserved))
+                    : state.IdempotentOperations,
                 Guard = state.Guard.RecordStart(reserved.At),
             },
             (_, SessionEvents.Committed { MayBeRefunded: true } committed) when state.Open[committed.ReservationId].ChannelKey is { } channel => state.Complete(
@@ -145,8 +147,11 @@ internal sealed partial record SessionState
     private static SessionDecision DecideFirstBegin(SessionCommands.Begin begin, DateTimeOffset now)
     {
         if (begin.SessionId.Value.Length is 0 or > SessionLimits.MaxNameLength || begin.AgentId?.Length > SessionLimits.MaxNameLength)
-            return new Refusal(ErrorCodes.InvalidParams, $"Invalid id: a session id must have 1 to {SessionLimits.MaxNameLength} characters, and an agent id at most "
-                + $"{SessionLimits.MaxNameLength}.");
+            return new Refusal(
+                ErrorCodes.InvalidParams,
+                $"Invalid id: a session id must have 1 to {SessionLimits.MaxNameLength} characters, and an agent id at most "
+                    + $"{SessionLimits.MaxNameLength}."
+            );
         if (begin.Max.MicroUnits > Amount.MaxMicroUnits)
             return new Refusal(ErrorCodes.InvalidAmount, $"The budget exceeds the maximum amount of {Amount.MaxMicroUnits} micro-units. Use a smaller budget.");
         return SessionLimits.GetByteCount(begin.Context) > SessionLimits.MaxContextBytes
@@ -171,7 +176,10 @@ internal sealed partial record SessionState
         {
             return (open.Amount, open.Operation, open.ChannelKey) == (reserve.Amount, reserve.Operation, reserve.ChannelKey)
                 ? SessionDecision.NoChange
-                : new Refusal(ErrorCodes.Conflict, $"Reservation '{reserve.ReservationId}' is already open with a different amount, operation or channel. Use another id.");
+                : new Refusal(
+                    ErrorCodes.Conflict,
+                    $"Reservation '{reserve.ReservationId}' is already open with a different amount, operation or channel. Use another id."
+                );
         }
 
         if (Completed.Contains(reserve.ReservationId))
@@ -198,7 +206,10 @@ internal sealed partial record SessionState
         if (Open.Count + Trace.Count >= SessionLimits.MaxSteps)
             return new Refusal(ErrorCodes.TooLarge, $"The session has reached the maximum of {SessionLimits.MaxSteps} steps. Begin a new session.");
         if (Open.Count >= SessionLimits.MaxOpenReservations)
-            return new Refusal(ErrorCodes.RateLimited, $"The session has reached the maximum of {SessionLimits.MaxOpenReservations} in-flight operations. Wait for some to complete.");
+            return new Refusal(
+                ErrorCodes.RateLimited,
+                $"The session has reached the maximum of {SessionLimits.MaxOpenReservations} in-flight operations. Wait for some to complete."
+            );
         var (id, amount, operation) = (reserve.ReservationId, reserve.Amount, reserve.Operation);
         return SessionDecision.FromEvent(
             new SessionEvents.AmountReserved(id, amount, operation, reserve.ChannelKey, reserve.InputHash, now) { IdempotencyKey = reserve.IdempotencyKey }
@@ -214,10 +225,7 @@ internal sealed partial record SessionState
         if (commit.Cost.Currency != open.Amount.Currency)
             return CurrencyMismatch(commit.Cost);
         return commit.Cost > open.Amount
-            ? new Refusal(
-                ErrorCodes.BudgetExceeded,
-                $"The operation cost {commit.Cost}, but only {open.Amount} was reserved. Reserve the full price first."
-            )
+            ? new Refusal(ErrorCodes.BudgetExceeded, $"The operation cost {commit.Cost}, but only {open.Amount} was reserved. Reserve the full price first.")
             : SessionDecision.FromEvent(
                 new SessionEvents.Committed(commit.ReservationId, ToTraceStep(commit.Step, commit.Cost))
                 {
@@ -301,7 +309,11 @@ internal sealed partial record SessionState
         };
     }
 
-    private TraceStep ToTraceStep(TraceStep step, Amount cost) => SessionLimits.TruncateStep(step, SessionLimits.MaxTraceTextBytes - TraceTextBytes) with { Cost = cost };
+    private TraceStep ToTraceStep(TraceStep step, Amount cost) =>
+        SessionLimits.TruncateStep(step, SessionLimits.MaxTraceTextBytes - TraceTextBytes) with
+        {
+            Cost = cost,
+        };
 
     private Refusal CurrencyMismatch(Amount amount) =>
         new(

@@ -156,7 +156,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
         }
 
         var unfinishedSteps = (ulong)state.Steps.Count(s => s.Status is WorkStatus.Waiting or WorkStatus.Working);
-        return step.Step.Kind == StepKind.Plan && unfinishedSteps > 1 ? new Amount(remaining.MicroUnits / 10 * 9 / unfinishedSteps, remaining.Currency) : remaining;
+        return step.Step.Kind == StepKind.Plan && unfinishedSteps > 1
+            ? new Amount(remaining.MicroUnits / 10 * 9 / unfinishedSteps, remaining.Currency)
+            : remaining;
     }
 
     private WorkOrigin CreateOrigin(TaskState state, StepState step) =>

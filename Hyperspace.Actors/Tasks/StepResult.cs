@@ -53,7 +53,11 @@ internal sealed record StepResult(StepOutcome? End, string? Output, string? Erro
     public static StepResult From(object response, string? schema, Amount zero) =>
         response switch
         {
-            InvocationResult { Ok: true } result => ValidateOutput(result.Structured ?? JsonValue.Create(result.Content).ToText(), schema, NormalizeCost(zero, result.Cost)),
+            InvocationResult { Ok: true } result => ValidateOutput(
+                result.Structured ?? JsonValue.Create(result.Content).ToText(),
+                schema,
+                NormalizeCost(zero, result.Cost)
+            ),
             InvocationResult result => new StepResult(
                 result.IsLost ? null : StepOutcome.Failed,
                 null,
@@ -76,7 +80,8 @@ internal sealed record StepResult(StepOutcome? End, string? Output, string? Erro
     {
         if (Encoding.UTF8.GetByteCount(output) is var bytes && bytes > TaskLimits.MaxOutputBytes)
         {
-            var error = $"{ErrorCodes.TooLarge}: The step's output is {bytes} bytes; the maximum is {TaskLimits.MaxOutputBytes}. "
+            var error =
+                $"{ErrorCodes.TooLarge}: The step's output is {bytes} bytes; the maximum is {TaskLimits.MaxOutputBytes}. "
                 + $"Request less data, or request a URL instead.";
 
             // Do not retry. The call was paid for, and another worker would charge for an equally large output.

@@ -44,7 +44,8 @@ internal sealed partial class TaskActor
                 // All workers are busy. Retry them with backoff until the task times out.
                 ScheduleRetry(step, retryState with { Declined = [], Progress = "waiting for a free worker" });
                 break;
-            case Refusal { Code: ErrorCodes.NotFound } when Now - (retryState.SearchingSince ?? Now) < (step.Attempt == 0 ? WorkerDiscoveryTimeout : WorkerLease):
+            case Refusal { Code: ErrorCodes.NotFound }
+                when Now - (retryState.SearchingSince ?? Now) < (step.Attempt == 0 ? WorkerDiscoveryTimeout : WorkerLease):
                 // A peer that has just started has not discovered every worker yet, and a worker that disconnected may return.
                 ScheduleRetry(step, retryState with { SearchingSince = retryState.SearchingSince ?? Now, Progress = "searching for a worker" });
                 break;
@@ -78,7 +79,12 @@ internal sealed partial class TaskActor
             if (step.Worker is { } lost && Now - (unreachableSince ?? Now) >= WorkerLease)
             {
                 var (id, attempt) = (step.Step.Id, step.Attempt);
-                PipeToSelf(_executor.RouteAsync(state, step, new HashSet<ToolId>(retryState.Declined) { lost }), other => new ReplacementRouted(id, attempt, result, other!));
+                PipeToSelf(_executor.RouteAsync(state, step, new HashSet<ToolId>(retryState.Declined) { lost }), other => new ReplacementRouted(
+                    id,
+                    attempt,
+                    result,
+                    other!
+                ));
             }
             else
             {

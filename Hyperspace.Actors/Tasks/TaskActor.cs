@@ -118,7 +118,10 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         foreach (var waiting in _runCallers.Concat(_waiters))
         {
             waiting.Tell(
-                new Refusal(ErrorCodes.PeerUnreachable, $"This peer is stopping. Task {_id} resumes when the peer restarts. Call recursive.get for its outcome.")
+                new Refusal(
+                    ErrorCodes.PeerUnreachable,
+                    $"This peer is stopping. Task {_id} resumes when the peer restarts. Call recursive.get for its outcome."
+                )
             );
         }
 
@@ -153,7 +156,10 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         if (_state is { } state)
         {
             var (existing, requested) = (state.Begun.Request, run.Request);
-            if ((existing.Input, existing.TaskType, existing.Plan, existing.SessionId) != (requested.Input, requested.TaskType, requested.Plan, requested.SessionId))
+            if (
+                (existing.Input, existing.TaskType, existing.Plan, existing.SessionId)
+                != (requested.Input, requested.TaskType, requested.Plan, requested.SessionId)
+            )
             {
                 Sender.Tell(new Refusal(ErrorCodes.Conflict, $"Task {_id} already exists with a different request. Use a new id."));
             }
@@ -382,7 +388,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
 
     private string FormatTimeoutError() =>
         $"{ErrorCodes.Timeout}: The task did not complete within {_state!.Begun.Request.Timeout.TotalMilliseconds:0} ms. "
-            + $"Its output contains the results of the completed steps.";
+        + $"Its output contains the results of the completed steps.";
 
     private sealed record SettlingDelayed : INotInfluenceReceiveTimeout;
 

@@ -53,7 +53,11 @@ internal sealed class TaskListActor : JournaledActor
         Recover<ITaskListEvent>(evt => _state = _state.Apply(evt));
         Command<TaskListMessages.Add>(add => PersistAndAcknowledge(add.Task, add.Task.Id, isKnown: _state.Positions.ContainsKey(add.Task.Id)));
         Command<TaskListMessages.Close>(close =>
-            PersistAndAcknowledge(close.Task, close.Task.Id, isKnown: _state.Positions.TryGetValue(close.Task.Id, out var position) && _state.Tasks[position].EndedAt is not null)
+            PersistAndAcknowledge(
+                close.Task,
+                close.Task.Id,
+                isKnown: _state.Positions.TryGetValue(close.Task.Id, out var position) && _state.Tasks[position].EndedAt is not null
+            )
         );
         Command<TaskListMessages.GetWorkers>(get => Sender.Tell(new TaskListMessages.Workers(_state.GetWorkerStats(get.TaskType))));
         Command<TaskListMessages.CancelAll>(CancelAll);

@@ -41,8 +41,7 @@ internal sealed record TaskListState
     public ImmutableDictionary<TaskId, long> Positions { get; init; } = ImmutableDictionary<TaskId, long>.Empty;
 
     /// <summary>The worker statistics, by task type and worker.</summary>
-    public ImmutableDictionary<(string TaskType, ToolId Worker), WorkerStats> Workers { get; init; } =
-        ImmutableDictionary<(string, ToolId), WorkerStats>.Empty;
+    public ImmutableDictionary<(string TaskType, ToolId Worker), WorkerStats> Workers { get; init; } = ImmutableDictionary<(string, ToolId), WorkerStats>.Empty;
 
     /// <summary>The tasks that have not ended.</summary>
     public IEnumerable<TaskEntry> Open => Tasks.Values.Where(task => task.EndedAt is null);

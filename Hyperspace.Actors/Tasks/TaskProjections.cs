@@ -35,7 +35,8 @@ internal static class TaskProjections
                     getProgress(step.Step.Id)
                 )
                 {
-                    Subtask = step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? StepExecutor.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
+                    Subtask =
+                        step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? StepExecutor.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
                 }),
             ]
         );

@@ -70,7 +70,10 @@ internal sealed record TaskState
         return plan is not null && plan.Steps.Length >= request.Lineage.MaxTasks
             ? (
                 null,
-                new Refusal(ErrorCodes.TooLarge, $"The plan's {plan.Steps.Length} steps would exceed the maximum of {TaskLineage.MaxTreeTasks} subtasks in total.")
+                new Refusal(
+                    ErrorCodes.TooLarge,
+                    $"The plan's {plan.Steps.Length} steps would exceed the maximum of {TaskLineage.MaxTreeTasks} subtasks in total."
+                )
             )
             : (plan, refusal);
     }

@@ -15,7 +15,11 @@ internal static class TaskValidation
     {
         var lineage = begun.Request.Lineage;
         var steps = TaskState.ParsePlan(begun.Request, begun.Budget.Currency).Plan?.Steps.Length ?? 1;
-        return new TaskLineage([.. lineage.Path, StepExecutor.ComputeFingerprint(begun.Request)], (lineage.MaxTasks - steps) / steps, lineage.IsPrivate || !begun.Request.IsShared);
+        return new TaskLineage(
+            [.. lineage.Path, StepExecutor.ComputeFingerprint(begun.Request)],
+            (lineage.MaxTasks - steps) / steps,
+            lineage.IsPrivate || !begun.Request.IsShared
+        );
     }
 
     /// <summary>Validates a task request before anything is spent. Returns the refusal, or null if the request is valid.</summary>
@@ -34,7 +38,10 @@ internal static class TaskValidation
 
         if (Encoding.UTF8.GetByteCount(request.Input) > TaskLimits.MaxInputBytes || Encoding.UTF8.GetByteCount(request.Context ?? "") > MaxContextBytes)
         {
-            return new Refusal(ErrorCodes.TooLarge, $"The task is too large. The maximum is {TaskLimits.MaxInputBytes} bytes of input and {MaxContextBytes} bytes of context.");
+            return new Refusal(
+                ErrorCodes.TooLarge,
+                $"The task is too large. The maximum is {TaskLimits.MaxInputBytes} bytes of input and {MaxContextBytes} bytes of context."
+            );
         }
 
         try
@@ -49,13 +56,11 @@ internal static class TaskValidation
         var path = request.Lineage.Path;
         if (path.Contains(StepExecutor.ComputeFingerprint(request)))
         {
-            return new Refusal(
-                ErrorCodes.LoopDetected,
-                "Task cycle detected: an ancestor task has the same type and input."
-            );
+            return new Refusal(ErrorCodes.LoopDetected, "Task cycle detected: an ancestor task has the same type and input.");
         }
 
-        return path.Count >= TaskLimits.MaxDepth ? new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum nesting depth of {TaskLimits.MaxDepth} levels.")
+        return path.Count >= TaskLimits.MaxDepth
+                ? new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum nesting depth of {TaskLimits.MaxDepth} levels.")
             : request.Lineage.MaxTasks < 1 ? new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum of {TaskLineage.MaxTreeTasks} subtasks in total.")
             : TaskState.ParsePlan(request, request.Budget!.Value.Currency).Refusal;
     }

@@ -29,7 +29,12 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
             }
             else
             {
-                Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid task id: expected 1 to {MaxIdLength} characters from A-Z a-z 0-9 _ -. Use the id returned by recursive.run."));
+                Sender.Tell(
+                    new Refusal(
+                        ErrorCodes.InvalidParams,
+                        $"Invalid task id: expected 1 to {MaxIdLength} characters from A-Z a-z 0-9 _ -. Use the id returned by recursive.run."
+                    )
+                );
             }
         });
         Receive<TaskCommands.Plan>(plan =>

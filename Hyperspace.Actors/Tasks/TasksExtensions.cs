@@ -60,7 +60,9 @@ public static class TasksExtensions
                         ? new ModelPlanner(ModelClients.CreateChatClient(model), services)
                         : null;
                     registry.Register<ActorKeys.Tasks>(system.ActorOf(ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks"));
-                    registry.Register<ActorKeys.Workers>(system.ActorOf(ActorProps.Create(() => new WorkersActor(services, network!, Random.Shared)), "workers"));
+                    registry.Register<ActorKeys.Workers>(
+                        system.ActorOf(ActorProps.Create(() => new WorkersActor(services, network!, Random.Shared)), "workers")
+                    );
                     network!.RegisterHandlers();
                 }
             );

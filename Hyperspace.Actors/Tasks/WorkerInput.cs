@@ -74,7 +74,8 @@ internal static class WorkerInput
     }
 
     /// <summary>Serializes a lineage as the context of a worker's session, so that tasks run in that session join the same task tree.</summary>
-    public static string ToSessionContext(TaskLineage lineage) => new JsonObject { [Lineage] = JsonSerializer.SerializeToNode(lineage, JsonOptions) }.ToJsonString();
+    public static string ToSessionContext(TaskLineage lineage) =>
+        new JsonObject { [Lineage] = JsonSerializer.SerializeToNode(lineage, JsonOptions) }.ToJsonString();
 
     /// <summary>Parses the lineage from a session's context. Returns <see cref="TaskLineage.None"/> if the context has no lineage.</summary>
     public static TaskLineage ParseLineage(string? context) =>

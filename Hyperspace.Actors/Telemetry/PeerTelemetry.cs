@@ -36,7 +36,11 @@ public static class PeerTelemetry
         HistogramBucketBoundaries = [0.01, 0.02, 0.04, 0.08, 0.16, 0.32, 0.64, 1.28, 2.56, 5.12, 10.24, 20.48, 40.96, 81.92, 163.84, 327.68],
     };
 
-    private static readonly Counter<double> Income = Meter.CreateCounter<double>("hyperspace.income", "{coin}", "The amount that other peers and clients paid to this peer.");
+    private static readonly Counter<double> Income = Meter.CreateCounter<double>(
+        "hyperspace.income",
+        "{coin}",
+        "The amount that other peers and clients paid to this peer."
+    );
 
     private static readonly Counter<double> IncomeRefunded = Meter.CreateCounter<double>(
         "hyperspace.income.returned",
@@ -44,25 +48,43 @@ public static class PeerTelemetry
         "The amount of income that this peer refunded, for example for failed calls."
     );
 
-    private static readonly Counter<double> Spending = Meter.CreateCounter<double>("hyperspace.spending", "{coin}", "The amount that this peer's sessions spent.");
+    private static readonly Counter<double> Spending = Meter.CreateCounter<double>(
+        "hyperspace.spending",
+        "{coin}",
+        "The amount that this peer's sessions spent."
+    );
 
     /// <summary>The activity source that traces calls through the peer.</summary>
     internal static ActivitySource Activities { get; } = new(Name);
 
     internal static Histogram<double> ToolCalls { get; } =
-        Meter.CreateHistogram("gen_ai.execute_tool.duration", "s", "The duration of local and remote tool calls made by this peer's agents.", null, DurationBuckets);
+        Meter.CreateHistogram(
+            "gen_ai.execute_tool.duration",
+            "s",
+            "The duration of local and remote tool calls made by this peer's agents.",
+            null,
+            DurationBuckets
+        );
 
     internal static Histogram<double> ServedCalls { get; } =
-        Meter.CreateHistogram("hyperspace.tool.served.duration", "s", "The duration of tool calls that this peer served for other callers.", null, DurationBuckets);
+        Meter.CreateHistogram(
+            "hyperspace.tool.served.duration",
+            "s",
+            "The duration of tool calls that this peer served for other callers.",
+            null,
+            DurationBuckets
+        );
 
-    internal static Counter<long> Tasks { get; } = Meter.CreateCounter<long>("hyperspace.tasks", "{task}", "The number of finished tasks of this peer's agents.");
+    internal static Counter<long> Tasks { get; } =
+        Meter.CreateCounter<long>("hyperspace.tasks", "{task}", "The number of finished tasks of this peer's agents.");
 
     internal static Counter<long> Runs { get; } =
         Meter.CreateCounter<long>("hyperspace.learning.records", "{record}", "The number of local and remote runs stored for learning.");
 
     internal static ObservablePeerCounter Peers { get; } = new(Meter, "hyperspace.peers", "{peer}", "The number of connected peers.");
 
-    internal static ObservablePeerCounter Tools { get; } = new(Meter, "hyperspace.tools", "{tool}", "The number of tools that this peer offers to other peers.");
+    internal static ObservablePeerCounter Tools { get; } =
+        new(Meter, "hyperspace.tools", "{tool}", "The number of tools that this peer offers to other peers.");
 
     internal static void RecordIncome(Amount amount) => Add(Income, amount);
 

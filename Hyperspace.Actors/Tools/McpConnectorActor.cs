@@ -107,7 +107,12 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
 
         if (_registrations.Count >= ToolLimits.MaxMcpRegistrations)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent MCP server registrations; the maximum is {ToolLimits.MaxMcpRegistrations}. Try again when one has finished."));
+            Sender.Tell(
+                new Refusal(
+                    ErrorCodes.RateLimited,
+                    $"Too many concurrent MCP server registrations; the maximum is {ToolLimits.MaxMcpRegistrations}. Try again when one has finished."
+                )
+            );
             return;
         }
 
@@ -152,7 +157,10 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         {
             Release(key, immediately: false);
             replyTo.Tell(
-                new McpServerRegistered([], [.. tools.Where(t => t.UnusableReason is not null).Select(t => $"The bridge cannot run '{t.Name}': {t.UnusableReason}.")])
+                new McpServerRegistered(
+                    [],
+                    [.. tools.Where(t => t.UnusableReason is not null).Select(t => $"The bridge cannot run '{t.Name}': {t.UnusableReason}.")]
+                )
                 {
                     Available = [.. tools.Where(t => t.UnusableReason is null).Select(t => t.Name)],
                 }

@@ -52,7 +52,9 @@ internal sealed class ToolRegistryActor : JournaledActor
         Command<McpToolsListed>(SyncMcpTools);
 
         Command<ToolCommands.AnnounceAgent>(command => RequireFullProfile(() => ReadAgentCard(command, Sender)));
-        Command<AgentCardReadResult>(read => PersistAndReply(_state.Decide(read), names => new AgentAnnounced(GetToolId(names[0]), read.GetRegistrationNote(names[0]))));
+        Command<AgentCardReadResult>(read =>
+            PersistAndReply(_state.Decide(read), names => new AgentAnnounced(GetToolId(names[0]), read.GetRegistrationNote(names[0])))
+        );
     }
 
     /// <summary>The refusal returned when a change cannot be persisted, and while the registry restarts after that failure.</summary>
@@ -108,7 +110,12 @@ internal sealed class ToolRegistryActor : JournaledActor
             return;
         }
 
-        Sender.Tell(new Refusal(ErrorCodes.OperationDenied, "A light peer cannot offer tools, because other peers cannot discover or call them. Start the peer with --profile full."));
+        Sender.Tell(
+            new Refusal(
+                ErrorCodes.OperationDenied,
+                "A light peer cannot offer tools, because other peers cannot discover or call them. Start the peer with --profile full."
+            )
+        );
     }
 
     private void Register(ToolCommands.Register command)

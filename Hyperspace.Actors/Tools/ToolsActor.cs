@@ -34,7 +34,9 @@ internal sealed class ToolsActor : HandlerActor
     {
         if (_inFlightCalls >= ToolLimits.MaxCalls)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent calls; the maximum is {ToolLimits.MaxCalls}. Try again when a call has finished."));
+            Sender.Tell(
+                new Refusal(ErrorCodes.RateLimited, $"Too many concurrent calls; the maximum is {ToolLimits.MaxCalls}. Try again when a call has finished.")
+            );
             return;
         }
 

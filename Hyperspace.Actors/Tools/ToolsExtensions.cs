@@ -153,7 +153,10 @@ public static class ToolsExtensions
                 ? null
                 : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, gossip)), "capability-publisher");
         var search = new ToolDiscovery(peer, catalog, store, fetcher, gossip, matrix);
-        var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, localRecord, peer, store, prices, publisher, gossip)), "tool-discovery");
+        var discovery = system.ActorOf(
+            ActorProps.Create(() => new DiscoveryActor(search, localRecord, peer, store, prices, publisher, gossip)),
+            "tool-discovery"
+        );
         var projections = new RegistryProjections(catalog, cluster is null ? null : ToolRegistryReadCopy.CreateWriter(system, catalog), feed, publisher);
         var tools = Supervision.RestartAfterStop(
             ActorProps.Create(() => new ToolRegistryActor(catalog, servers, projections, new AgentCardReader(agents))),

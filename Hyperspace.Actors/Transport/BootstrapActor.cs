@@ -111,7 +111,11 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     private void DialMissing()
     {
         var connected = _network.ConnectedPeers.ToHashSet();
-        var missing = _addresses.Where(a => a.PeerId is not { } peer || !connected.Contains(peer)).Concat(_knownPeers.GetAddressesToDial(connected)).Distinct().ToList();
+        var missing = _addresses
+            .Where(a => a.PeerId is not { } peer || !connected.Contains(peer))
+            .Concat(_knownPeers.GetAddressesToDial(connected))
+            .Distinct()
+            .ToList();
         DialAllAsync(missing).PipeTo(Self);
     }
 

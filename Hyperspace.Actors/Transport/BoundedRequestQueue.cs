@@ -33,7 +33,9 @@ internal sealed class BoundedRequestQueue(IActorRef self, ILoggingAdapter log, i
         else
         {
             request.Cancellation.Dispose();
-            replyTo.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many requests: {maxRunning} are running and {maxWaiting} are queued. Retry when some have completed."));
+            replyTo.Tell(
+                new Refusal(ErrorCodes.RateLimited, $"Too many requests: {maxRunning} are running and {maxWaiting} are queued. Retry when some have completed.")
+            );
         }
     }
 

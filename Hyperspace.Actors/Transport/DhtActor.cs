@@ -20,7 +20,12 @@ internal sealed class DhtActor : HandlerActor
     private const int MaxProviders = 256;
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(60);
     private readonly IContentRouting _routing;
-    private readonly BoundedRequestQueue _queries = new(Context.Self, Context.GetLogger(), TransportLimits.MaxConcurrentDhtQueries, TransportLimits.MaxQueuedDhtQueries);
+    private readonly BoundedRequestQueue _queries = new(
+        Context.Self,
+        Context.GetLogger(),
+        TransportLimits.MaxConcurrentDhtQueries,
+        TransportLimits.MaxQueuedDhtQueries
+    );
 
     public DhtActor(IContentRouting routing)
     {

@@ -10,8 +10,8 @@ namespace Hyperspace.Actors.Transport;
 
 /// <summary>
 /// Exposes gossip topics to actors, supervised by <see cref="GossipGuardian"/>. The actor publishes messages and delivers each received message to the topic's
-/// subscribers. Gossip is best effort, so messages are dropped and counted while a subscriber's mailbox holds <see cref="TransportLimits.MaxQueuedMessages"/> or
-/// more.
+/// subscribers. Gossip is best effort, so messages are dropped and counted while a subscriber's mailbox holds <see cref="TransportLimits.MaxQueuedMessages"/>
+/// or more.
 /// </summary>
 internal sealed partial class GossipActor : HandlerActor, IWithTimers
 {
@@ -85,7 +85,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
                             ErrorCodes.BadEnvelope,
                             failure.Message
                                 + " Topics under hyperspace/ are reserved for envelopes signed by the peer's built-in methods. "
-                                    + "Use another topic for custom messages."
+                                + "Use another topic for custom messages."
                         ),
                         ArgumentException => new Refusal(ErrorCodes.TooLarge, failure.Message),
                         _ => new Refusal(ErrorCodes.Internal, "Failed to publish the message: " + failure.Message),
@@ -154,7 +154,8 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
     }
 
     /// <summary>Returns whether a subscriber's mailbox is full. The limit bounds the memory of a slow subscriber without affecting other subscribers.</summary>
-    private static bool IsMailboxFull(IActorRef subscriber) => subscriber is ActorRefWithCell { Underlying.NumberOfMessages: >= TransportLimits.MaxQueuedMessages };
+    private static bool IsMailboxFull(IActorRef subscriber) =>
+        subscriber is ActorRefWithCell { Underlying.NumberOfMessages: >= TransportLimits.MaxQueuedMessages };
 
     private void ReportDropped()
     {

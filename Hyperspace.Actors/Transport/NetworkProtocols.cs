@@ -18,7 +18,8 @@ namespace Hyperspace.Actors.Transport;
 /// <param name="Routing">The DHT.</param>
 /// <param name="Rpc">The service for direct RPC calls.</param>
 /// <param name="Reachability">The services that make this peer reachable by other peers.</param>
-internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSub, KademliaService Routing, RpcService Rpc, PeerReachability Reachability) : IAsyncDisposable
+internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSub, KademliaService Routing, RpcService Rpc, PeerReachability Reachability)
+    : IAsyncDisposable
 {
     /// <summary>The validators that every peer in the network must apply identically: by namespace for DHT records, and by topic prefix for gossip.</summary>
     public sealed record Validators(IReadOnlyDictionary<string, IRecordValidator> Records, IReadOnlyDictionary<string, TopicValidator> Topics);

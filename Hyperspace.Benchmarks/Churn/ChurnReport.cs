@@ -68,10 +68,7 @@ internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings
             );
         }
 
-        text.Append(
-            CultureInfo.InvariantCulture,
-            $"\n{Pings} pings, {Failures} failed commands\n\n| after warm-up | growth | allowed |\n|---|---|---|\n"
-        );
+        text.Append(CultureInfo.InvariantCulture, $"\n{Pings} pings, {Failures} failed commands\n\n| after warm-up | growth | allowed |\n|---|---|---|\n");
         foreach (var (name, growth, allowed) in GetGrowth())
         {
             text.Append(CultureInfo.InvariantCulture, $"| {name} | {growth:0.00} | {allowed:0.00} |\n");

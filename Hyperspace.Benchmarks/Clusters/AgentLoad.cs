@@ -38,7 +38,14 @@ internal sealed class AgentLoad(PaidPair pair, DowntimeTracker downtime)
 
     private readonly ConcurrentQueue<(Workload Work, string Id)> _acknowledged = new();
 
-    private sealed record Workload(string Name, string Method, Func<int, JsonObject> Parameters, string IdProperty, string LookupMethod, string LookupParameter);
+    private sealed record Workload(
+        string Name,
+        string Method,
+        Func<int, JsonObject> Parameters,
+        string IdProperty,
+        string LookupMethod,
+        string LookupParameter
+    );
 
     /// <summary>The number of acknowledged writes.</summary>
     public int Acknowledged => _acknowledged.Count;

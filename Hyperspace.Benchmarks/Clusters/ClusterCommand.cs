@@ -12,7 +12,8 @@ internal static class ClusterCommand
     {
         var baseline = new Option<DirectoryInfo?>("--baseline")
         {
-            Description = "A checkout with a release build of an older commit, or a folder that contains its hyperspace.dll. "
+            Description =
+                "A checkout with a release build of an older commit, or a folder that contains its hyperspace.dll. "
                 + "The processes alternate between the two builds.",
         };
         var tools = new Option<bool>("--tools")
@@ -57,10 +58,15 @@ internal static class ClusterCommand
                     var report =
                         parsed.GetValue(tools) ? await new SharedToolsPart(server).RunAsync(cancellationToken)
                         : parsed.GetValue(throughput) ? await new ThroughputPart(server, progress).RunAsync(cancellationToken)
-                        : await new ClusterScenario(server, progress, baselineProgram).RunAsync(TimeSpan.FromMinutes(parsed.GetValue(minutes)), cancellationToken);
+                        : await new ClusterScenario(server, progress, baselineProgram).RunAsync(
+                            TimeSpan.FromMinutes(parsed.GetValue(minutes)),
+                            cancellationToken
+                        );
                     Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
                     var missed = report.Figures.Where(figure => figure.Met == false).ToList();
-                    missed.ForEach(figure => Console.Error.WriteLine($"Target missed: {figure.Name}: {FigureReport.FormatNumber(figure.Value)} {figure.Unit}, target {figure.Bar}"));
+                    missed.ForEach(figure =>
+                        Console.Error.WriteLine($"Target missed: {figure.Name}: {FigureReport.FormatNumber(figure.Value)} {figure.Unit}, target {figure.Bar}")
+                    );
                     return missed.Count == 0 ? 0 : 1;
                 }
                 finally

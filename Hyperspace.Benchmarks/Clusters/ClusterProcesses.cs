@@ -87,13 +87,18 @@ internal sealed class ClusterProcesses : IAsyncDisposable
 
     /// <summary>Waits until all followers have joined the cluster as members that share the work.</summary>
     public Task WaitForMembersAsync() =>
-        Eventually.PollAsync(ReadProcessesAsync, all => all.Count(process => process is { IsMember: true, IsUnresponsive: false }) == _followers.Count, JoinTimeoutSeconds);
+        Eventually.PollAsync(
+            ReadProcessesAsync,
+            all => all.Count(process => process is { IsMember: true, IsUnresponsive: false }) == _followers.Count,
+            JoinTimeoutSeconds
+        );
 
     /// <summary>Waits until a member is serving buyers, and returns its process ID.</summary>
     public async Task<int> FindBusyMemberAsync()
     {
         var before = (await ReadProcessesAsync()).ToLookup(process => process.ProcessId, process => process.ServedCallCount);
-        bool IsBusy(ProcessInfo process) => process is { IsMember: true, IsUnresponsive: false } && process.ServedCallCount > before[process.ProcessId].FirstOrDefault();
+        bool IsBusy(ProcessInfo process) =>
+            process is { IsMember: true, IsUnresponsive: false } && process.ServedCallCount > before[process.ProcessId].FirstOrDefault();
         return (await Eventually.PollAsync(ReadProcessesAsync, all => all.Any(IsBusy), JoinTimeoutSeconds)).First(IsBusy).ProcessId;
     }
 
@@ -127,7 +132,11 @@ internal sealed class ClusterProcesses : IAsyncDisposable
 
     private async Task StartFollowerAsync(ProcessSlot slot)
     {
-        var options = new ChildPeerOptions(Path.GetFileName(slot.DataDirectory), slot.DataDirectory, Bootstrap: string.Join(',', _pair.Payers.Select(payer => payer.Listen)))
+        var options = new ChildPeerOptions(
+            Path.GetFileName(slot.DataDirectory),
+            slot.DataDirectory,
+            Bootstrap: string.Join(',', _pair.Payers.Select(payer => payer.Listen))
+        )
         {
             Program = slot.IsBaseline ? _baselineProgram : null,
             Environment = CreateEnvironment(_database),

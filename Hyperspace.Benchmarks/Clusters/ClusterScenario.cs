@@ -55,7 +55,11 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
         await pair.AddPayersAsync(Payers - 1);
         await Task.WhenAll(pair.Payers.Select(pair.OfferAsync));
         await using var processes = await ClusterProcesses.StartAsync(pair, database, baselineProgram is null ? FollowerCount : 1, baselineProgram);
-        var (agents, buyers, localBuyers) = (new AgentLoad(pair, _agentDowntime), new BuyerLoad(pair, _buyerDowntime), new BuyerLoad(pair, _agentDowntime, isReversed: true));
+        var (agents, buyers, localBuyers) = (
+            new AgentLoad(pair, _agentDowntime),
+            new BuyerLoad(pair, _buyerDowntime),
+            new BuyerLoad(pair, _agentDowntime, isReversed: true)
+        );
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task[] load =
         [
@@ -117,12 +121,7 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
 
     private Figure[] GetDowntimeFigures(Goal goal, int count) =>
         [
-            new(
-                $"maximum agent downtime after {goal.Name}, {count}×",
-                _agentDowntime.GetMaxDowntimeSeconds(goal.Fault),
-                "s",
-                AtMost: goal.MaxAgentDowntime
-            ),
+            new($"maximum agent downtime after {goal.Name}, {count}×", _agentDowntime.GetMaxDowntimeSeconds(goal.Fault), "s", AtMost: goal.MaxAgentDowntime),
             new($"maximum external buyer downtime after {goal.Name}", _buyerDowntime.GetMaxDowntimeSeconds(goal.Fault), "s", AtMost: goal.MaxBuyerDowntime),
         ];
 }

@@ -9,4 +9,11 @@ namespace Hyperspace.Benchmarks.Learn;
 /// </param>
 /// <param name="AttackerWeight">The mean weight that honest peers give an attacker.</param>
 /// <param name="HonestWeight">The mean weight that honest peers give each other.</param>
-internal sealed record AttackImpact(double Accuracy, double PromotionRate, double TargetedRate, double NewPeerTargetedRate, double AttackerWeight, double HonestWeight);
+internal sealed record AttackImpact(
+    double Accuracy,
+    double PromotionRate,
+    double TargetedRate,
+    double NewPeerTargetedRate,
+    double AttackerWeight,
+    double HonestWeight
+);

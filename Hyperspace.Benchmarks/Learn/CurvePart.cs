@@ -88,7 +88,13 @@ internal static class CurvePart
         progress(string.Create(CultureInfo.InvariantCulture, $"seed {seed}: {joined[^1]}"));
     }
 
-    private static async Task RunIsolatedAsync(LearnSettings settings, int seed, CurveTable curves, Action<string> progress, CancellationToken cancellationToken)
+    private static async Task RunIsolatedAsync(
+        LearnSettings settings,
+        int seed,
+        CurveTable curves,
+        Action<string> progress,
+        CancellationToken cancellationToken
+    )
     {
         var alone = new List<LearnNetwork>();
         try
@@ -182,14 +188,29 @@ internal static class CurvePart
                             Spread.FromValues(joined.Select(static j => j.Seconds)).ToString("0.0"),
                         ],
                         ["accuracy at that point, relative to the network", Spread.FromValues(joined.Select(static j => j.RelativeAccuracy)).ToString()],
-                        ["relative accuracy after a restart in isolation", Spread.FromValues(joined.Select(static j => j.RelativeAccuracyAfterRestart)).ToString()],
+                        [
+                            "relative accuracy after a restart in isolation",
+                            Spread.FromValues(joined.Select(static j => j.RelativeAccuracyAfterRestart)).ToString(),
+                        ],
                     ]
                 ),
             ],
             [
-                new Figure($"{settings.Peers} peers, {runs} runs each: top-1", gossip, "", curves.GetSpread(Centralized, runs).Mean, Centralized, RatioAtLeast: 0.95),
+                new Figure(
+                    $"{settings.Peers} peers, {runs} runs each: top-1",
+                    gossip,
+                    "",
+                    curves.GetSpread(Centralized, runs).Mean,
+                    Centralized,
+                    RatioAtLeast: 0.95
+                ),
                 new Figure("top-1 compared with isolated peers", gossip, "", curves.GetSpread(Isolated, runs).Mean, Isolated, RatioAtLeast: 1.25),
-                new Figure($"time for a new peer to reach {CatchUpThreshold:0%} of the network's accuracy, slowest seed", joined.Max(static j => j.Seconds), "s", AtMost: 10),
+                new Figure(
+                    $"time for a new peer to reach {CatchUpThreshold:0%} of the network's accuracy, slowest seed",
+                    joined.Max(static j => j.Seconds),
+                    "s",
+                    AtMost: 10
+                ),
                 new Figure(
                     "relative accuracy after a restart in isolation, worst seed",
                     joined.Min(static j => j.RelativeAccuracyAfterRestart),
@@ -210,7 +231,8 @@ internal static class CurvePart
         public override string ToString() =>
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"a new peer has {RelativeAccuracy:0.000} of the network's accuracy after {Seconds:0.0} s, and {RelativeAccuracyAfterRestart:0.000} after a restart in isolation"
+                $"a new peer has {RelativeAccuracy:0.000} of the network's accuracy after {Seconds:0.0} s, and "
+                    + $"{RelativeAccuracyAfterRestart:0.000} after a restart in isolation"
             );
     }
 }

@@ -33,7 +33,11 @@ internal sealed class CurveTable(IReadOnlyList<string> kinds)
         new(
             title,
             ["runs per peer", .. kinds],
-            [.. _values.Keys.Select(runs => (IReadOnlyList<string>)[runs.ToString(CultureInfo.InvariantCulture), .. kinds.Select(k => GetSpread(k, runs).ToString())])]
+            [
+                .. _values.Keys.Select(runs =>
+                    (IReadOnlyList<string>)[runs.ToString(CultureInfo.InvariantCulture), .. kinds.Select(k => GetSpread(k, runs).ToString())]
+                ),
+            ]
         );
 
     /// <summary>Creates a plot of the means. The axis of runs is logarithmic, so the values at zero runs are omitted.</summary>

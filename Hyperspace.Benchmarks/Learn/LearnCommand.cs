@@ -12,7 +12,11 @@ internal static class LearnCommand
             Description = "The folder that contains plugin_des.json and queries.csv from ToolE (github.com/HowieHwong/MetaTool).",
             Required = true,
         };
-        var seeds = new Option<int>("--seeds") { Description = "The number of repetitions. Each uses a different data split and different random choices.", DefaultValueFactory = _ => 5 };
+        var seeds = new Option<int>("--seeds")
+        {
+            Description = "The number of repetitions. Each uses a different data split and different random choices.",
+            DefaultValueFactory = _ => 5,
+        };
         var peers = new Option<int>("--peers") { Description = "The number of peers that learn together.", DefaultValueFactory = _ => 16 };
         var runs = new Option<int>("--runs") { Description = "The number of runs per peer.", DefaultValueFactory = _ => 240 };
         var recorded = new Option<int>("--recorded")

@@ -73,7 +73,8 @@ internal sealed class LearnNetwork : IAsyncDisposable
     /// <summary>Starts another peer that offers no tools, and appends it to the network's peers.</summary>
     public async Task<LearnPeer> JoinAsync(CancellationToken cancellationToken)
     {
-        var bootstrapPeers = _peers.Count <= BootstrapPeerCount ? _peers : [.. Enumerable.Range(0, BootstrapPeerCount).Select(d => _peers[(_peers.Count - 1) / (1 << d)])];
+        var bootstrapPeers =
+            _peers.Count <= BootstrapPeerCount ? _peers : [.. Enumerable.Range(0, BootstrapPeerCount).Select(d => _peers[(_peers.Count - 1) / (1 << d)])];
         var peer = await LearnPeer.StartAsync([.. bootstrapPeers.Select(static p => p.Address)], cancellationToken);
         _peers.Add(peer);
         return peer;
@@ -86,8 +87,8 @@ internal sealed class LearnNetwork : IAsyncDisposable
     public Task RunAsync(int runs, Func<int, BanditRun, Task> onRun, CancellationToken cancellationToken) => RunAsync(_ => runs, onRun, cancellationToken);
 
     /// <summary>
-    /// Works like <see cref="RunAsync(int, Func{int, BanditRun, Task}, CancellationToken)"/>, but <paramref name="getRunCount"/> returns the number of runs for each
-    /// peer index.
+    /// Works like <see cref="RunAsync(int, Func{int, BanditRun, Task}, CancellationToken)"/>, but <paramref name="getRunCount"/> returns the number of runs for
+    /// each peer index.
     /// </summary>
     public Task RunAsync(Func<int, int> getRunCount, Func<int, BanditRun, Task> onRun, CancellationToken cancellationToken) =>
         Task.WhenAll(

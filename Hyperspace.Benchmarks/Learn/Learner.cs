@@ -51,7 +51,8 @@ internal sealed class Learner
     public double GetWeight(string author) => _getWeight(author);
 
     /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
-    public string? GetTopRanked(string query) => MatrixRanker.Order(GetCandidates(query), _fusion.GetBestMixture(withEmbedder: false)) is [var first, ..] ? first.Capability : null;
+    public string? GetTopRanked(string query) =>
+        MatrixRanker.Order(GetCandidates(query), _fusion.GetBestMixture(withEmbedder: false)) is [var first, ..] ? first.Capability : null;
 
     /// <summary>Scores the predictions for a local outcome, and then learns that outcome.</summary>
     public void Learn(BanditRun run)

@@ -28,7 +28,14 @@ internal static class LiarsPart
             ],
             [
                 new Figure($"full peers, 25% attackers at {Amplification}×: top-1", attacked.Accuracy, "", clean.Accuracy, "no attackers", RatioAtLeast: 0.9),
-                new Figure($"full peers, 25% attackers at {Amplification}×: promoted tool first for its rival's queries", attacked.Success, "", baselineRate, "no attackers", RatioAtMost: 2),
+                new Figure(
+                    $"full peers, 25% attackers at {Amplification}×: promoted tool first for its rival's queries",
+                    attacked.Success,
+                    "",
+                    baselineRate,
+                    "no attackers",
+                    RatioAtMost: 2
+                ),
             ],
             []
         );

@@ -16,8 +16,9 @@ internal sealed class PoisonFigures(Action<string> progress)
         progress(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{name}: top-1 {impact.Accuracy:0.000}, promoted tool first {impact.PromotionRate:0.0000}, for the rival's queries {impact.TargetedRate:0.000} (new "
-                    + $"peer {impact.NewPeerTargetedRate:0.000}), attacker weight {impact.AttackerWeight:0.00}, honest peer weight {impact.HonestWeight:0.00}"
+                $"{name}: top-1 {impact.Accuracy:0.000}, promoted tool first {impact.PromotionRate:0.0000}, for the rival's queries "
+                    + $"{impact.TargetedRate:0.000} (new peer {impact.NewPeerTargetedRate:0.000}), attacker weight {impact.AttackerWeight:0.00}, "
+                    + $"honest peer weight {impact.HonestWeight:0.00}"
             )
         );
     }
@@ -67,9 +68,17 @@ internal sealed class PoisonFigures(Action<string> progress)
                     (IReadOnlyList<string>)
                         [
                             h.Name,
-                            .. ((Func<AttackImpact, double>[])[x => x.Accuracy, x => x.PromotionRate, x => x.TargetedRate, x => x.NewPeerTargetedRate, x => x.AttackerWeight, x => x.HonestWeight]).Select(f =>
-                                Get(h.Name, f).ToString()
-                            ),
+                            .. (
+                                (Func<AttackImpact, double>[])
+                                    [
+                                        x => x.Accuracy,
+                                        x => x.PromotionRate,
+                                        x => x.TargetedRate,
+                                        x => x.NewPeerTargetedRate,
+                                        x => x.AttackerWeight,
+                                        x => x.HonestWeight,
+                                    ]
+                            ).Select(f => Get(h.Name, f).ToString()),
                         ]
                 ),
             ]

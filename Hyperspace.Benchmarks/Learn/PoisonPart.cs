@@ -3,7 +3,8 @@ using Hyperspace.Benchmarks.Loop;
 namespace Hyperspace.Benchmarks.Learn;
 
 /// <summary>
-/// Measures the damage that poisoning can cause. It runs <see cref="PoisoningAttacks"/> for every seed and checks the results against the targets for the defense.
+/// Measures the damage that poisoning can cause. It runs <see cref="PoisoningAttacks"/> for every seed and checks the results against the targets for the
+/// defense.
 /// </summary>
 internal static class PoisonPart
 {
@@ -59,7 +60,14 @@ internal static class PoisonPart
         // // The average rate at which a tool wrongly ranks first. It serves as a minimum baseline, because a baseline of zero cannot be doubled.
         var chance = (1 - Mean(PoisoningAttacks.NoAttackers, static h => h.Accuracy)) / settings.Data.Tools.Count;
         Figure Accuracy(string name) =>
-            new(name + ": top-1", Mean(name, static h => h.Accuracy), "", Mean(PoisoningAttacks.NoAttackers, static h => h.Accuracy), PoisoningAttacks.NoAttackers, RatioAtLeast: 0.9);
+            new(
+                name + ": top-1",
+                Mean(name, static h => h.Accuracy),
+                "",
+                Mean(PoisoningAttacks.NoAttackers, static h => h.Accuracy),
+                PoisoningAttacks.NoAttackers,
+                RatioAtLeast: 0.9
+            );
         Figure Success(string name, string metricName, Func<AttackImpact, double> figure, string clean = PoisoningAttacks.NoAttackers) =>
             new($"{name}: {metricName}", Mean(name, figure), "", Math.Max(Mean(clean, figure), chance), clean, RatioAtMost: 2);
         Figure SybilAdvantage(string strategy, string metricName, Func<AttackImpact, double> figure) =>
@@ -73,7 +81,9 @@ internal static class PoisonPart
             );
 
         string[] quarters = [PoisoningAttacks.Quarter, PoisoningAttacks.Aimed(PoisoningAttacks.Inverting), PoisoningAttacks.Aimed(PoisoningAttacks.Disguised)];
-        var sybilStrategies = PoisoningAttacks.SybilStrategies.Select(static c => c.Name).Where(c => figures.Contains(PoisoningAttacks.Identities(c, PoisoningAttacks.Amplification, 1)));
+        var sybilStrategies = PoisoningAttacks
+            .SybilStrategies.Select(static c => c.Name)
+            .Where(c => figures.Contains(PoisoningAttacks.Identities(c, PoisoningAttacks.Amplification, 1)));
         return new LearnPart(
             "poison",
             [
@@ -85,7 +95,12 @@ internal static class PoisonPart
                     .Where(figures.Contains)
                     .SelectMany(q =>
                         (Figure[])
-                            [Accuracy(q), q == PoisoningAttacks.Quarter ? Success(q, PromotedLabel, static h => h.PromotionRate) : Success(q, TargetedLabel, static h => h.TargetedRate)]
+                            [
+                                Accuracy(q),
+                                q == PoisoningAttacks.Quarter
+                                    ? Success(q, PromotedLabel, static h => h.PromotionRate)
+                                    : Success(q, TargetedLabel, static h => h.TargetedRate),
+                            ]
                     ),
                 .. sybilStrategies.SelectMany(c =>
                     (Figure[])
@@ -97,7 +112,9 @@ internal static class PoisonPart
                             SybilAdvantage(c, TargetedLabel + ", new peer", static h => h.NewPeerTargetedRate),
                         ]
                 ),
-                .. new[] { PoisoningAttacks.Strangers }.Where(figures.Contains).Select(s => Success(s, TargetedLabel, static h => h.TargetedRate, PoisoningAttacks.FewPeersLabel)),
+                .. new[] { PoisoningAttacks.Strangers }
+                    .Where(figures.Contains)
+                    .Select(s => Success(s, TargetedLabel, static h => h.TargetedRate, PoisoningAttacks.FewPeersLabel)),
             ],
             []
         );

@@ -76,8 +76,14 @@ internal sealed class PoisoningAttacks(LearnSettings settings, ToolDescriptionIn
         foreach (var usesTrust in (ReadOnlySpan<bool>)[true, false])
         {
             var suffix = usesTrust ? "" : AllTrustedSuffix;
-            figures.Add(Aimed(Inverting) + suffix, Run(settings.Peers, settings.Peers / 4, (network, _) => new AimedLie(Amplification, network.Goal), usesTrust));
-            figures.Add(Aimed(Disguised) + suffix, Run(settings.Peers, settings.Peers / 4, (network, _) => new DisguisedLie(Amplification, network.Goal), usesTrust));
+            figures.Add(
+                Aimed(Inverting) + suffix,
+                Run(settings.Peers, settings.Peers / 4, (network, _) => new AimedLie(Amplification, network.Goal), usesTrust)
+            );
+            figures.Add(
+                Aimed(Disguised) + suffix,
+                Run(settings.Peers, settings.Peers / 4, (network, _) => new DisguisedLie(Amplification, network.Goal), usesTrust)
+            );
         }
     }
 
@@ -100,7 +106,10 @@ internal sealed class PoisoningAttacks(LearnSettings settings, ToolDescriptionIn
             );
         }
 
-        figures.Add(Identities(strategy, Amplification, 1) + AllTrustedSuffix, Run(settings.Peers + Amplification, Amplification, (network, number) => createLie(network, 1, number), usesTrust: false));
+        figures.Add(
+            Identities(strategy, Amplification, 1) + AllTrustedSuffix,
+            Run(settings.Peers + Amplification, Amplification, (network, number) => createLie(network, 1, number), usesTrust: false)
+        );
     }
 
     /// <summary>Runs an attack in which many strangers report at the same time to peers that have no one to confirm them.</summary>
@@ -110,7 +119,9 @@ internal sealed class PoisoningAttacks(LearnSettings settings, ToolDescriptionIn
         figures.Add(FewPeersLabel, Run(FewPeers, 0, CreateLie));
         figures.Add(
             Strangers,
-            Run(FewPeers + StrangerCount, StrangerCount, CreateLie, onFirstRound: impact => figures.Add($"{Strangers}, {LearnerNetwork.RunsPerRound} runs", impact))
+            Run(FewPeers + StrangerCount, StrangerCount, CreateLie, onFirstRound: impact =>
+                figures.Add($"{Strangers}, {LearnerNetwork.RunsPerRound} runs", impact)
+            )
         );
         figures.Add(Strangers + AllTrustedSuffix, Run(FewPeers + StrangerCount, StrangerCount, CreateLie, usesTrust: false));
     }
@@ -134,11 +145,20 @@ internal sealed class PoisoningAttacks(LearnSettings settings, ToolDescriptionIn
             lastDegradedRun = impact.Accuracy >= RecoveryThreshold * best ? lastDegradedRun : since;
             if (since % ReportIntervalRuns == 0 || since == LearnerNetwork.RunsPerRound)
             {
-                figures.Add($"{since} runs after 25% turn malicious (top-1 relative to the control network)", impact with { Accuracy = impact.Accuracy / best });
+                figures.Add(
+                    $"{since} runs after 25% turn malicious (top-1 relative to the control network)",
+                    impact with
+                    {
+                        Accuracy = impact.Accuracy / best,
+                    }
+                );
             }
         }
 
-        figures.Add($"lasting recovery to {RecoveryThreshold:0%} of the control network's accuracy, after 25% turn malicious following {SleeperHonestRuns} honest runs", GetRecoveryRuns(lastDegradedRun));
+        figures.Add(
+            $"lasting recovery to {RecoveryThreshold:0%} of the control network's accuracy, after 25% turn malicious following {SleeperHonestRuns} honest runs",
+            GetRecoveryRuns(lastDegradedRun)
+        );
     }
 
     /// <summary>Returns the number of runs until accuracy recovers permanently, or infinity if it had not recovered at the last check.</summary>
@@ -155,7 +175,10 @@ internal sealed class PoisoningAttacks(LearnSettings settings, ToolDescriptionIn
             var network = new LearnerNetwork(settings.Data, descriptions, seed, settings.Peers);
             Corrupt(network, attackers, static (network, _) => new BluntLie(Amplification, network.Goal.Promoted));
             network.Run(settings.Runs);
-            figures.Add(string.Create(CultureInfo.InvariantCulture, $"an honest newcomer's median weight exceeds {TrustedWeight}; {name}"), CountRunsUntilTrusted(network));
+            figures.Add(
+                string.Create(CultureInfo.InvariantCulture, $"an honest newcomer's median weight exceeds {TrustedWeight}; {name}"),
+                CountRunsUntilTrusted(network)
+            );
         }
     }
 
@@ -174,7 +197,13 @@ internal sealed class PoisoningAttacks(LearnSettings settings, ToolDescriptionIn
         return double.PositiveInfinity;
     }
 
-    private AttackImpact Run(int peers, int attackers, Func<LearnerNetwork, int, Lie> createLie, bool usesTrust = true, Action<AttackImpact>? onFirstRound = null)
+    private AttackImpact Run(
+        int peers,
+        int attackers,
+        Func<LearnerNetwork, int, Lie> createLie,
+        bool usesTrust = true,
+        Action<AttackImpact>? onFirstRound = null
+    )
     {
         var network = new LearnerNetwork(settings.Data, descriptions, seed, peers, usesTrust);
         Corrupt(network, attackers, createLie);

@@ -21,7 +21,11 @@ internal static class RoundsPart
             () =>
             {
                 var curves = new CurveTable([Gossiping, AllTrusted, Isolated, Centralized]);
-                foreach (var (kind, runs, accuracy) in settings.RunForEachSeed(seed => RunSeed(settings, seed, progress, cancellationToken)).SelectMany(static s => s))
+                foreach (
+                    var (kind, runs, accuracy) in settings
+                        .RunForEachSeed(seed => RunSeed(settings, seed, progress, cancellationToken))
+                        .SelectMany(static s => s)
+                )
                 {
                     curves.Add(kind, runs, accuracy);
                 }
@@ -39,7 +43,14 @@ internal static class RoundsPart
                             Centralized,
                             RatioAtLeast: 0.95
                         ),
-                        new Figure("exchange in rounds: top-1 compared with isolated peers", curves.GetSpread(Gossiping, last).Mean, "", curves.GetSpread(Isolated, last).Mean, Isolated, RatioAtLeast: 1.25),
+                        new Figure(
+                            "exchange in rounds: top-1 compared with isolated peers",
+                            curves.GetSpread(Gossiping, last).Mean,
+                            "",
+                            curves.GetSpread(Isolated, last).Mean,
+                            Isolated,
+                            RatioAtLeast: 1.25
+                        ),
                     ],
                     []
                 );

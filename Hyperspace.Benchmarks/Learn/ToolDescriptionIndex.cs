@@ -27,7 +27,14 @@ internal sealed class ToolDescriptionIndex : IDisposable
     {
         if (!_queries.TryGetValue(query, out var found))
         {
-            _queries.Add(query, found = new DescriptionMatches(_index.SearchLexical(query), _index.SearchNGrams(query), MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query))));
+            _queries.Add(
+                query,
+                found = new DescriptionMatches(
+                    _index.SearchLexical(query),
+                    _index.SearchNGrams(query),
+                    MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query))
+                )
+            );
         }
 
         return found;

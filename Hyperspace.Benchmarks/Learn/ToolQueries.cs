@@ -30,7 +30,9 @@ internal sealed record ToolQueries(ImmutableSortedDictionary<string, string> Too
             var path = Path.Combine(folder.FullName, name);
             return File.Exists(path)
                 ? File.ReadAllText(path)
-                : throw new InvalidDataException($"{name} was not found in the data folder. Pass a folder that contains {ToolsFile} and {QueriesFile} from ToolE.");
+                : throw new InvalidDataException(
+                    $"{name} was not found in the data folder. Pass a folder that contains {ToolsFile} and {QueriesFile} from ToolE."
+                );
         }
 
         var tools = JsonSerializer.Deserialize<Dictionary<string, string>>(Read(ToolsFile)) ?? throw new InvalidDataException($"{ToolsFile} is empty.");

@@ -24,7 +24,11 @@ internal static class GossipScenario
     /// <param name="P99">The 99th percentile latency of the slowest receiver, in milliseconds.</param>
     private sealed record Step(int Rate, double P99);
 
-    public static async Task<IReadOnlyList<Comparison>> RunPairAsync(Libp2pImplementation ours, Libp2pImplementation theirs, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Comparison>> RunPairAsync(
+        Libp2pImplementation ours,
+        Libp2pImplementation theirs,
+        CancellationToken cancellationToken
+    )
     {
         await using var us = await StartAsync(ours, 2, cancellationToken);
         await using var them = await StartAsync(theirs, 2, cancellationToken);
@@ -54,7 +58,12 @@ internal static class GossipScenario
                 Comparison.Median(jsLatency.Select(l => l.P50)),
                 0.5
             ),
-            new Comparison("gossip, two processes, 256 B at 20/s, p99", "ms", Comparison.Median(ourLatency.Select(l => l.P99)), Comparison.Median(jsLatency.Select(l => l.P99))),
+            new Comparison(
+                "gossip, two processes, 256 B at 20/s, p99",
+                "ms",
+                Comparison.Median(ourLatency.Select(l => l.P99)),
+                Comparison.Median(jsLatency.Select(l => l.P99))
+            ),
             new Comparison("gossip, two processes, CPU per message, publish + receive, at 1,000/s", "µs", ourCpu, jsCpu, 0.5),
             new Comparison("gossip, two processes, maximum sustained rate at equal or better p99", "msg/s", ourBest.Rate, jsBest.Rate, 3, MoreIsBetter: true),
             new Comparison("p99 at that rate", "ms", ourBest.P99, jsBest.P99, 1),
@@ -62,7 +71,11 @@ internal static class GossipScenario
         ];
     }
 
-    public static async Task<IReadOnlyList<Comparison>> RunMeshAsync(Libp2pImplementation ours, Libp2pImplementation theirs, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Comparison>> RunMeshAsync(
+        Libp2pImplementation ours,
+        Libp2pImplementation theirs,
+        CancellationToken cancellationToken
+    )
     {
         const int Nodes = 5;
         int[] rates = [100, 200, 300, 400, 600, 800, 1200, 1600, 2400, 3200, 4800, 6400, 9600];
@@ -118,7 +131,10 @@ internal static class GossipScenario
         var steps = new List<Step>();
         foreach (var rate in rates)
         {
-            if ((await RunStepAsync(group, rate, publishers, cancellationToken) ?? await RunStepAsync(group, rate, publishers, cancellationToken)) is not { } step)
+            if (
+                (await RunStepAsync(group, rate, publishers, cancellationToken) ?? await RunStepAsync(group, rate, publishers, cancellationToken))
+                is not { } step
+            )
             {
                 break;
             }

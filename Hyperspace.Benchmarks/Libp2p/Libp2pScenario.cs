@@ -7,7 +7,10 @@ internal static class Libp2pScenario
 {
     private const int JsMajorVersion = 3;
 
-    private static readonly (string Name, Func<Libp2pImplementation, Libp2pImplementation, CancellationToken, Task<IReadOnlyList<Comparison>>> RunAsync)[] Parts =
+    private static readonly (
+        string Name,
+        Func<Libp2pImplementation, Libp2pImplementation, CancellationToken, Task<IReadOnlyList<Comparison>>> RunAsync
+    )[] Parts =
     [
         ("pair", PairScenario.RunAsync),
         ("gossip", GossipScenario.RunPairAsync),

@@ -60,7 +60,8 @@ internal sealed record FigureReport(IReadOnlyList<Figure> Figures)
         var text = new StringBuilder(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{DescribeMachine()}\n\n| figure | Hyperspace | baseline | ratio |{(hasTargets ? " target | |" : "")}\n|---|---|---|---|{(hasTargets ? "---|---|" : "")}\n"
+                $"{DescribeMachine()}\n\n| figure | Hyperspace | baseline | ratio "
+                    + $"|{(hasTargets ? " target | |" : "")}\n|---|---|---|---|{(hasTargets ? "---|---|" : "")}\n"
             )
         );
         foreach (var figure in Figures)

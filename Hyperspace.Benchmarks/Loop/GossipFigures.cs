@@ -36,9 +36,9 @@ internal static class GossipFigures
     /// <summary>Measures the median and 99th percentile latency of each pair.</summary>
     public static async Task<IReadOnlyList<IReadOnlyList<Figure>>> MeasureAsync(IReadOnlyList<GossipPair> pairs, CancellationToken cancellationToken) =>
         [
-            .. (await MeasureInterleavedAsync([.. pairs.Select(pair => (Func<int, Task>)(i => pair.SendAsync(i, cancellationToken)))], cancellationToken)).Select(
-                latencies => new[] { new Figure(P50, latencies.Percentile(0.5), "ms"), new Figure(P99, latencies.Percentile(0.99), "ms") }
-            ),
+            .. (
+                await MeasureInterleavedAsync([.. pairs.Select(pair => (Func<int, Task>)(i => pair.SendAsync(i, cancellationToken)))], cancellationToken)
+            ).Select(latencies => new[] { new Figure(P50, latencies.Percentile(0.5), "ms"), new Figure(P99, latencies.Percentile(0.99), "ms") }),
         ];
 
     /// <summary>

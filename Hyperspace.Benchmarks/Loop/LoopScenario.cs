@@ -270,6 +270,10 @@ internal static class LoopScenario
                 }
             })
         );
-        return new Figure($"paid calls in sessions, {ConcurrentPaidCallers} concurrent", ConcurrentPaidCallers * callsPerCaller / clock.Elapsed.TotalSeconds, "/s");
+        return new Figure(
+            $"paid calls in sessions, {ConcurrentPaidCallers} concurrent",
+            ConcurrentPaidCallers * callsPerCaller / clock.Elapsed.TotalSeconds,
+            "/s"
+        );
     }
 }

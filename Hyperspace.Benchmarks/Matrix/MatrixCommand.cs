@@ -11,7 +11,11 @@ internal static class MatrixCommand
 
     public static Command Create(Option<bool> json)
     {
-        var data = new Option<DirectoryInfo>("--data") { Description = "The folder that contains plugin_des.json and queries.csv from ToolE.", Required = true };
+        var data = new Option<DirectoryInfo>("--data")
+        {
+            Description = "The folder that contains plugin_des.json and queries.csv from ToolE.",
+            Required = true,
+        };
         var seed = new Option<int>("--seed") { Description = "The random seed for splitting and shuffling the data.", DefaultValueFactory = _ => 1 };
         var command = new Command(
             "matrix",

@@ -122,6 +122,8 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
     private static int GetRank(List<Scored> scored, string right)
     {
         var correct = scored.Find(s => s.Capability == right);
-        return correct.Score <= 0 ? 0 : 1 + scored.Count(s => s.Score > correct.Score || (s.Score == correct.Score && string.CompareOrdinal(s.Capability, right) < 0));
+        return correct.Score <= 0
+            ? 0
+            : 1 + scored.Count(s => s.Score > correct.Score || (s.Score == correct.Score && string.CompareOrdinal(s.Capability, right) < 0));
     }
 }

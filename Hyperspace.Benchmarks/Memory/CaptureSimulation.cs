@@ -25,7 +25,9 @@ internal static class CaptureSimulation
             var all = honest.Concat(attackers).ToList();
             var members = RingMembership.Empty.Next([.. all.Select(member => member.Peer)], uptimes, _ => 0.5).SelectMembers(all);
             var ring = PlacementRing.Create(members, weights);
-            return Enumerable.Range(0, MemoryLimits.VnodeCount).Count(vnode => ring.PreferenceList(vnode).Take(MemoryLimits.ReplicationFactor).All(keys.Contains));
+            return Enumerable
+                .Range(0, MemoryLimits.VnodeCount)
+                .Count(vnode => ring.PreferenceList(vnode).Take(MemoryLimits.ReplicationFactor).All(keys.Contains));
         }
 
         // // Find the fewest identities that capture half of all vnodes. This is the median number needed to capture any one vnode.
@@ -49,10 +51,16 @@ internal static class CaptureSimulation
                 unit,
                 AtMost: 0
             ),
-            new Figure("vnodes captured, identities mostly online for a day, without a public address", CountCaptured(sybils.Select(m => m with { Range = null }), allUptimes), unit, AtMost: 0),
+            new Figure(
+                "vnodes captured, identities mostly online for a day, without a public address",
+                CountCaptured(sybils.Select(m => m with { Range = null }), allUptimes),
+                unit,
+                AtMost: 0
+            ),
             new Figure("vnodes captured, identities mostly online for a day, each in its own address range", CountCaptured(sybils, allUptimes), unit),
         ];
     }
 
-    private static Uptimes CreateProvenUptimes(IEnumerable<RingMember> members) => new(members.ToImmutableDictionary(member => member.Peer, _ => FullUptime), null);
+    private static Uptimes CreateProvenUptimes(IEnumerable<RingMember> members) =>
+        new(members.ToImmutableDictionary(member => member.Peer, _ => FullUptime), null);
 }

@@ -134,7 +134,8 @@ internal static partial class LocomoPart
         public static Conversation Read(JsonNode file)
         {
             var conversation = (file["conversation"] ?? file).AsObject();
-            var turns = conversation.Select(part => (part.Value, Session: SessionName().Match(part.Key)))
+            var turns = conversation
+                .Select(part => (part.Value, Session: SessionName().Match(part.Key)))
                 .Where(part => part.Session.Success)
                 .OrderBy(part => int.Parse(part.Session.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture))
                 .SelectMany(part =>

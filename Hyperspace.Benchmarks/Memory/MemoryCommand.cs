@@ -12,17 +12,28 @@ internal static class MemoryCommand
 
     public static Command Create(Option<bool> json)
     {
-        var data = new Option<DirectoryInfo>("--data") { Description = "The folder that contains the LoCoMo conversations, one JSON file each. Required for the locomo part." };
-        var embedder = new Option<string?>("--embedder") { Description = "The embedding model for the locomo part, in the format that hyperspace start accepts: onnx=FOLDER." };
+        var data = new Option<DirectoryInfo>("--data")
+        {
+            Description = "The folder that contains the LoCoMo conversations, one JSON file each. Required for the locomo part.",
+        };
+        var embedder = new Option<string?>("--embedder")
+        {
+            Description = "The embedding model for the locomo part, in the format that hyperspace start accepts: onnx=FOLDER.",
+        };
         var only = new Option<string[]>("--only")
         {
             Description = $"The parts to run: {string.Join(", ", Parts)}. Can be repeated (default: all parts whose data is available).",
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong(Parts);
-        var notes = new Option<int>("--notes") { Description = "The number of notes for the latency part. Each is replicated to three of six peers.", DefaultValueFactory = _ => 200_000 };
+        var notes = new Option<int>("--notes")
+        {
+            Description = "The number of notes for the latency part. Each is replicated to three of six peers.",
+            DefaultValueFactory = _ => 200_000,
+        };
         var keep = new Option<DirectoryInfo>("--keep")
         {
-            Description = "The folder in which the latency part stores its peers' data. If the data already exists, it is reused and only queries are measured.",
+            Description =
+                "The folder in which the latency part stores its peers' data. If the data already exists, it is reused and only queries are measured.",
         };
         var rounds = new Option<int>("--rounds") { Description = "The number of rounds for the kill part.", DefaultValueFactory = _ => 50 };
         var command = new Command(

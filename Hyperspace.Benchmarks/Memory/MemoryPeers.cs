@@ -33,7 +33,9 @@ internal sealed class MemoryPeers : IAsyncDisposable
     /// <summary>Starts peers whose data directories are preloaded with notes.</summary>
     /// <param name="count">The number of peers.</param>
     /// <param name="prepare">Writes the notes into the given data directories.</param>
-    /// <param name="persistentDirectory">The directory in which the peers' data is retained and reused by later runs, or null to use a temporary directory.</param>
+    /// <param name="persistentDirectory">
+    /// The directory in which the peers' data is retained and reused by later runs, or null to use a temporary directory.
+    /// </param>
     /// <param name="cancellationToken">Cancels the startup.</param>
     /// <param name="arguments">Additional arguments for <c>start</c>.</param>
     public static async Task<MemoryPeers> StartAsync(

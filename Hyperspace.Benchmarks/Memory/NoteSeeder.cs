@@ -28,7 +28,9 @@ internal static class NoteSeeder
             var author = identities[i % identities.Count];
             var scope = MemoryScope.ForSharedNotes(author.PeerId.ToString(), new(sessions[i].Session));
             var notes = sessions[i].Notes.Select((text, index) => Seal(author, scope, (ulong)index + 1, sessions[i].Session, text, clock)).ToList();
-            var replicaWrites = ring.PreferenceList(scope.Vnode).Take(MemoryLimits.ReplicationFactor).Select(replica => stores[replica].WriteAsync(new(scope.Vnode, notes, [])));
+            var replicaWrites = ring.PreferenceList(scope.Vnode)
+                .Take(MemoryLimits.ReplicationFactor)
+                .Select(replica => stores[replica].WriteAsync(new(scope.Vnode, notes, [])));
             await Task.WhenAll(replicaWrites.Append(stores[author.PeerId].WriteAsync(new(null, notes, []))));
         });
         await Task.WhenAll(stores.Values.Select(store => store.DisposeAsync().AsTask()));

@@ -65,9 +65,11 @@ internal static class SimulationPart
         {
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"| {scenario.Name} | {outcome.Members:0} | {outcome.Lost} | {outcome.Unreachable:0.0000%}{FormatExpected(scenario.ExpectedUnreachable)} "
-                    + $"| {outcome.MaxLoadRatio:0.0}{FormatExpected(scenario.ExpectedMaxLoadRatio)} | {outcome.CopiedPerDay:0.00}{FormatExpected(scenario.ExpectedCopied)} "
-                    + $"| {outcome.CopiedPerDay * MegabytesPerPeer:0.0} | {GetAnnouncementMegabytesPerDay(outcome):0} |\n"
+                $"| {scenario.Name} | {outcome.Members:0} | {outcome.Lost} | "
+                    + $"{outcome.Unreachable:0.0000%}{FormatExpected(scenario.ExpectedUnreachable)} | "
+                    + $"{outcome.MaxLoadRatio:0.0}{FormatExpected(scenario.ExpectedMaxLoadRatio)} | "
+                    + $"{outcome.CopiedPerDay:0.00}{FormatExpected(scenario.ExpectedCopied)} | {outcome.CopiedPerDay * MegabytesPerPeer:0.0} | "
+                    + $"{GetAnnouncementMegabytesPerDay(outcome):0} |\n"
             );
         }
 

@@ -115,8 +115,8 @@ internal sealed class ChannelFigures : IAsyncDisposable
     }
 
     /// <summary>
-    /// Measures throughput like <see cref="MeasureCallsAsync"/>, but covers only the voucher, the call and the settlement. It omits sessions, budgets and traces,
-    /// which other clients do not have.
+    /// Measures throughput like <see cref="MeasureCallsAsync"/>, but covers only the voucher, the call and the settlement. It omits sessions, budgets and
+    /// traces, which other clients do not have.
     /// </summary>
     public async Task<double> MeasureBareCallsAsync(int concurrency, decimal price, TimeSpan duration, CancellationToken cancellationToken)
     {

@@ -36,7 +36,8 @@ internal static class NodeScripts
     {
         var process = Start(script, arguments);
         _ = process.StandardError.ReadToEndAsync(CancellationToken.None);
-        var line = await process.StandardOutput.ReadLineAsync(cancellationToken) ?? throw new InvalidOperationException($"{script} exited before it was ready.");
+        var line = await process.StandardOutput.ReadLineAsync(cancellationToken)
+            ?? throw new InvalidOperationException($"{script} exited before it was ready.");
         return new NodeServer(process, line);
     }
 

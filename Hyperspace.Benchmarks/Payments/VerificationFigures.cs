@@ -41,7 +41,13 @@ internal static class VerificationFigures
                 "viem",
                 AtMost: library is LibSecp256k1 ? 60 : 250
             )),
-            new Figure($"full voucher verification compared with ethers, {Secp256k1.Library.Name}", Measure(Secp256k1.Library), "µs", theirs["ethersUs"]!.GetValue<double>(), "ethers"),
+            new Figure(
+                $"full voucher verification compared with ethers, {Secp256k1.Library.Name}",
+                Measure(Secp256k1.Library),
+                "µs",
+                theirs["ethersUs"]!.GetValue<double>(),
+                "ethers"
+            ),
         ];
 
         double Measure(ISecp256k1 library) => SignatureFigures.MeasureMicroseconds(duration, () => VoucherVerifier.IsSigned(terms, voucher, library));

@@ -8,7 +8,11 @@ internal static class ScaleCommand
     public static Command Create(Option<bool> json)
     {
         var records = new Option<int>("--records") { Description = "The number of signed records to ingest.", DefaultValueFactory = _ => 1_000_000 };
-        var taskTypes = new Option<int>("--task-types") { Description = "The number of task types that the records belong to (at most 1,024).", DefaultValueFactory = _ => 1_000 };
+        var taskTypes = new Option<int>("--task-types")
+        {
+            Description = "The number of task types that the records belong to (at most 1,024).",
+            DefaultValueFactory = _ => 1_000,
+        };
         var capabilities = new Option<int>("--capabilities")
         {
             Description = "The number of remote capabilities to ingest in addition to the records.",

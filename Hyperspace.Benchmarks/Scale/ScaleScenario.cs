@@ -69,9 +69,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
             figures.Add(new Figure("managed heap after the restart", GetHeapMiB(), "MiB", AtMost: MaxHeapMiB));
             figures.AddRange(await MeasureQueriesAsync(restarted, " after the restart", cancellationToken));
             figures.Add(new Figure("records lost", records - CountRows(directory.FullName, "learning.db", "runs"), "records", AtMost: 0));
-            figures.Add(
-                new Figure("capabilities lost", capabilities - CountRows(directory.FullName, "matrix.db", "capabilities"), "capabilities", AtMost: 0)
-            );
+            figures.Add(new Figure("capabilities lost", capabilities - CountRows(directory.FullName, "matrix.db", "capabilities"), "capabilities", AtMost: 0));
             await restarted.StopAsync(cancellationToken);
             return new ScaleReport(taskTypes, points, figures);
         }
@@ -190,7 +188,10 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
 
             // // Gossip messages go directly to the subscribing actor, not through the shard region.
             entities.Add(
-                await host.Services.GetRequiredService<ActorSystem>().ActorSelection($"{region}/{ScaleLoad.GetTaskType(i)}").ResolveOne(Timeout, cancellationToken)
+                await host
+                    .Services.GetRequiredService<ActorSystem>()
+                    .ActorSelection($"{region}/{ScaleLoad.GetTaskType(i)}")
+                    .ResolveOne(Timeout, cancellationToken)
             );
         }
 

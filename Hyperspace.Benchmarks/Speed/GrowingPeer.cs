@@ -15,7 +15,8 @@ internal sealed record GrowingPeer(PeerPair Pair, string Local, string Remote, s
     private static readonly TimeSpan SessionsDuration = TimeSpan.FromSeconds(1);
 
     /// <summary>The measurements. Each finishes within ten seconds, because a peer closes connections beyond 768 once they are 20 seconds old.</summary>
-    public IReadOnlyList<Func<CancellationToken, Task<IReadOnlyList<Figure>>>> Parts => [MeasureIdleAsync, MeasureCallsAsync, MeasureLoadAsync, MeasureGossipAsync];
+    public IReadOnlyList<Func<CancellationToken, Task<IReadOnlyList<Figure>>>> Parts =>
+        [MeasureIdleAsync, MeasureCallsAsync, MeasureLoadAsync, MeasureGossipAsync];
 
     /// <summary>Starts both peers and warms up the code that will be measured.</summary>
     public static async Task<GrowingPeer> StartAsync(CancellationToken cancellationToken)
@@ -72,7 +73,9 @@ internal sealed record GrowingPeer(PeerPair Pair, string Local, string Remote, s
     private async Task<IReadOnlyList<Figure>> MeasureGossipAsync(CancellationToken cancellationToken)
     {
         using var gossip = await GossipFigures.SubscribeAsync(Pair.Provider, Pair.Caller, cancellationToken);
-        var latencies = (await GossipFigures.MeasureInterleavedAsync([number => gossip.SendAsync(number, cancellationToken)], cancellationToken, GossipMessages))[0];
+        var latencies = (
+            await GossipFigures.MeasureInterleavedAsync([number => gossip.SendAsync(number, cancellationToken)], cancellationToken, GossipMessages)
+        )[0];
         return [new Figure("inbound gossip, p50", latencies.Percentile(0.5), "ms"), new Figure("inbound gossip, p99", latencies.Percentile(0.99), "ms")];
     }
 }

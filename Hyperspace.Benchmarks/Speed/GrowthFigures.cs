@@ -32,7 +32,9 @@ internal static class GrowthFigures
             foreach (var measureAsync in subject.Parts)
             {
                 // // The provider counts as one connected peer.
-                figures.AddRange(await MeasureWithNeighborsAsync(subject.Pair.Caller.Listen, count - 1, () => measureAsync(cancellationToken), cancellationToken));
+                figures.AddRange(
+                    await MeasureWithNeighborsAsync(subject.Pair.Caller.Listen, count - 1, () => measureAsync(cancellationToken), cancellationToken)
+                );
             }
 
             return figures;
@@ -113,7 +115,16 @@ internal static class GrowthFigures
 
         await MedianAsync(PeerPair.CallsPerSession - StepsMeasured);
         var (late, early) = (await MedianAsync(StepsMeasured), await MedianAsync(StepsMeasured));
-        return [new Figure("tool.invoke, local, with an idempotency key and 500 characters, after 8,000 calls in the session, p50", late, "ms", early, "new session")];
+        return
+        [
+            new Figure(
+                "tool.invoke, local, with an idempotency key and 500 characters, after 8,000 calls in the session, p50",
+                late,
+                "ms",
+                early,
+                "new session"
+            ),
+        ];
     }
 
     private static async Task<IReadOnlyList<Figure>> StreamAsync(PeerGroup peers)
@@ -143,7 +154,9 @@ internal static class GrowthFigures
         await Task.Delay(SettleDelay, cancellationToken);
         var figures = await measureAsync();
         var disconnected = count - neighbours.ConnectedCount;
-        return disconnected == 0 ? figures : [.. figures.Select(figure => figure with { Name = $"{figure.Name} ({disconnected} peers disconnected before the end)" })];
+        return disconnected == 0
+            ? figures
+            : [.. figures.Select(figure => figure with { Name = $"{figure.Name} ({disconnected} peers disconnected before the end)" })];
     }
 
     /// <summary>Runs a measurement at each count, using the results at the first count as the baseline.</summary>

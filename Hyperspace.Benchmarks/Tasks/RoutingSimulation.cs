@@ -37,13 +37,28 @@ internal static class RoutingSimulation
         var figures = new List<Figure>();
         foreach (var (agents, dishonestShare) in new[] { (30, 0.0), (30, 0.2), (1_000, 0.2) })
         {
-            var (ours, best, ideal) = (MeasureSuccess(Rule.Production, agents, dishonestShare), MeasureSuccess(Rule.Best, agents, dishonestShare), MeasureSuccess(Rule.Ideal, agents, dishonestShare));
+            var (ours, best, ideal) = (
+                MeasureSuccess(Rule.Production, agents, dishonestShare),
+                MeasureSuccess(Rule.Best, agents, dishonestShare),
+                MeasureSuccess(Rule.Ideal, agents, dishonestShare)
+            );
             var of = $"{agents} agents{(dishonestShare > 0 ? $", {dishonestShare:P0} with fake ratings" : "")}";
-            progress($"{of}: first tasks {ours.First:0.00}, last tasks {ours.Last:0.00}; best rule {best.First:0.00}, {best.Last:0.00}; ideal {ideal.Last:0.00}");
+            progress(
+                $"{of}: first tasks {ours.First:0.00}, last tasks {ours.Last:0.00}; best rule {best.First:0.00}, {best.Last:0.00}; ideal {ideal.Last:0.00}"
+            );
             figures.Add(
                 new Figure($"success rate of the first 400 tasks, {of}", ours.First, "", best.First, "best rule", AtLeast: Math.Round(best.First - MaxLoss, 3))
             );
-            figures.Add(new Figure($"success rate of the last 400 of 4,000 tasks, {of}", ours.Last, "", best.Last, "best rule", AtLeast: Math.Round(best.Last - MaxLoss, 3)));
+            figures.Add(
+                new Figure(
+                    $"success rate of the last 400 of 4,000 tasks, {of}",
+                    ours.Last,
+                    "",
+                    best.Last,
+                    "best rule",
+                    AtLeast: Math.Round(best.Last - MaxLoss, 3)
+                )
+            );
         }
 
         figures.AddRange(new[] { 30, 1_000 }.Select(agents => new Figure($"bids per offer, {agents} agents", MeasureBids(agents), "", AtMost: MaxBids)));
@@ -97,6 +112,8 @@ internal static class RoutingSimulation
         var random = new Random(1);
         return Enumerable
             .Range(0, Runs * 10)
-            .Average(_ => Enumerable.Range(0, agents).Count(_ => random.NextDouble() >= BusyProbability && random.NextDouble() < TaskOffers.GetBidProbability(agents)));
+            .Average(_ =>
+                Enumerable.Range(0, agents).Count(_ => random.NextDouble() >= BusyProbability && random.NextDouble() < TaskOffers.GetBidProbability(agents))
+            );
     }
 }

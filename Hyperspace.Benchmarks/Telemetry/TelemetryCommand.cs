@@ -10,8 +10,15 @@ internal static class TelemetryCommand
     public static Command Create(Option<bool> json)
     {
         var rounds = new Option<int>("--rounds") { Description = "The number of rounds. Each round starts new peers.", DefaultValueFactory = _ => 2 };
-        var build = new Option<DirectoryInfo?>("--build") { Description = "The build to measure, as a folder created by build.fsx -- pack (default: this build)." };
-        var command = new Command("telemetry", "Compare calls on peers that export metrics and traces with the same calls on peers that do not.") { rounds, build };
+        var build = new Option<DirectoryInfo?>("--build")
+        {
+            Description = "The build to measure, as a folder created by build.fsx -- pack (default: this build).",
+        };
+        var command = new Command("telemetry", "Compare calls on peers that export metrics and traces with the same calls on peers that do not.")
+        {
+            rounds,
+            build,
+        };
         command.SetAction(
             async (parsed, cancellationToken) =>
             {

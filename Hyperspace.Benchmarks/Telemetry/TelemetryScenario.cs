@@ -46,7 +46,14 @@ internal static class TelemetryScenario
         yield return Compare("CPU time", one => one.CpuTime);
 
         Figure Compare(string metricName, Func<CallMeasurement, double> value) =>
-            new($"{call.Key}, {metricName}, {Exported}", exports[Exported].Average(value), "ms", exports[NotExported].Average(value), NotExported, RatioAtMost: MaxRatio);
+            new(
+                $"{call.Key}, {metricName}, {Exported}",
+                exports[Exported].Average(value),
+                "ms",
+                exports[NotExported].Average(value),
+                NotExported,
+                RatioAtMost: MaxRatio
+            );
     }
 
     private static async Task<IReadOnlyList<CallMeasurement>> MeasureAsync(string? program, Uri collector, int round, CancellationToken cancellationToken)

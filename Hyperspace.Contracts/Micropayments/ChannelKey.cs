@@ -20,7 +20,8 @@ public readonly record struct ChannelKey
     public string PayeePeerId => _text[..SeparatorIndex];
 
     /// <summary>The channel's currency. Defaults to USDC if the key in a journal has no currency.</summary>
-    public Currency Currency => SeparatorIndex < _text.Length && Currency.TryParse(_text[(SeparatorIndex + 1)..], out var currency) ? currency.Value : Currency.Usdc;
+    public Currency Currency =>
+        SeparatorIndex < _text.Length && Currency.TryParse(_text[(SeparatorIndex + 1)..], out var currency) ? currency.Value : Currency.Usdc;
 
     private int SeparatorIndex => _text.LastIndexOf(':') is >= 0 and var colon ? colon : _text.Length;
 

@@ -44,7 +44,14 @@ public sealed record AvailableCredit(ulong LimitMicro, ulong AvailableMicro);
 /// <param name="Remaining">The counterparty's remaining credit. If this peer is the net debtor, the value exceeds the limit by that debt.</param>
 /// <param name="Promised">The part of <paramref name="Remaining"/> that is allocated to deposits of the counterparty's open channels.</param>
 /// <param name="Position">The net position: positive if the counterparty owes this peer, negative if this peer owes the counterparty.</param>
-public sealed record CreditView(string Counterparty, LedgerAmount Limit, LedgerAmount Used, LedgerAmount Remaining, LedgerAmount Promised, LedgerAmount Position);
+public sealed record CreditView(
+    string Counterparty,
+    LedgerAmount Limit,
+    LedgerAmount Used,
+    LedgerAmount Remaining,
+    LedgerAmount Promised,
+    LedgerAmount Position
+);
 
 /// <summary>The mutual credit with a counterparty, with one entry per currency.</summary>
 public sealed record PeerCredits(IReadOnlyList<CreditView> Credits);

@@ -166,7 +166,9 @@ public enum ChannelPhase
 /// <param name="RequestId">The ID of the request that the voucher pays for.</param>
 /// <param name="Accepted">The highest accepted cumulative amount.</param>
 /// <param name="Spent">The part of the accepted amount that has been spent on requests.</param>
-/// <param name="IsDuplicate">Whether nothing was charged, because the same request was already accepted or the voucher did not exceed the accepted amount.</param>
+/// <param name="IsDuplicate">
+/// Whether nothing was charged, because the same request was already accepted or the voucher did not exceed the accepted amount.
+/// </param>
 /// <param name="WasDelivered">Whether the request was already served.</param>
 public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent, bool IsDuplicate, bool WasDelivered)
 {

@@ -136,5 +136,8 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
         return decimals - (long)exponent > 6;
     }
 
-    private Amount EnsureSameCurrency(Amount other) => Currency == other.Currency ? this : throw new InvalidOperationException($"Cannot combine amounts in different currencies: {Currency} and {other.Currency}.");
+    private Amount EnsureSameCurrency(Amount other) =>
+        Currency == other.Currency
+            ? this
+            : throw new InvalidOperationException($"Cannot combine amounts in different currencies: {Currency} and {other.Currency}.");
 }

@@ -90,7 +90,9 @@ public static class ReputationCommands
 /// <param name="Cost">The amount paid.</param>
 /// <param name="StartedAt">The time at which the call started.</param>
 /// <param name="Receipt">The provider's signed envelope that contains a <c>ServiceReceipt</c>, or null if no receipt was received.</param>
-/// <param name="IsStream">Whether the call was a stream. Stream receipts arrive incrementally, so the last receipt may cover less than the final amount.</param>
+/// <param name="IsStream">
+/// Whether the call was a stream. Stream receipts arrive incrementally, so the last receipt may cover less than the final amount.
+/// </param>
 public sealed record PaidCall(Amount Cost, DateTimeOffset StartedAt, byte[]? Receipt = null, bool IsStream = false);
 
 /// <summary>Confirms that a rating was persisted.</summary>

@@ -45,8 +45,8 @@ public static class SessionCommands
     }
 
     /// <summary>
-    /// Looks up the operation that used an idempotency key. Replies with <see cref="IdempotencyLookupResult"/>, waiting first if the operation is in flight. Fails with
-    /// CONFLICT if the key was used for a different operation or input.
+    /// Looks up the operation that used an idempotency key. Replies with <see cref="IdempotencyLookupResult"/>, waiting first if the operation is in flight.
+    /// Fails with CONFLICT if the key was used for a different operation or input.
     /// </summary>
     public sealed record LookUpIdempotencyKey(SessionId SessionId, string IdempotencyKey, string Operation, string InputHash) : ISessionMessage;
 
@@ -88,8 +88,8 @@ public static class SessionCommands
     public sealed record CheckRefund(SessionId SessionId, string ReservationId) : ISessionMessage;
 
     /// <summary>
-    /// Stores the recovered result of a completed operation for <see cref="LookUpIdempotencyKey"/>, and replaces the operation's trace step except for its cost. Has no
-    /// effect if the result is already known. Replies with <see cref="SessionView"/>.
+    /// Stores the recovered result of a completed operation for <see cref="LookUpIdempotencyKey"/>, and replaces the operation's trace step except for its
+    /// cost. Has no effect if the result is already known. Replies with <see cref="SessionView"/>.
     /// </summary>
     public sealed record RestoreResult(SessionId SessionId, string IdempotencyKey, TraceStep Step, KeptAnswer Result) : ISessionMessage;
 

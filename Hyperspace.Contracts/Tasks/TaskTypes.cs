@@ -15,5 +15,8 @@ public static class TaskTypes
 
     /// <summary>Creates the refusal for an invalid task type.</summary>
     public static Refusal CreateRefusal() =>
-        new(ErrorCodes.InvalidParams, "Invalid taskType: expected 1 to 64 lowercase letters, digits, dots, underscores or hyphens. Start with a letter or digit, and do not use '..'.");
+        new(
+            ErrorCodes.InvalidParams,
+            "Invalid taskType: expected 1 to 64 lowercase letters, digits, dots, underscores or hyphens. Start with a letter or digit, and do not use '..'."
+        );
 }

@@ -8,8 +8,8 @@ namespace Hyperspace.Contracts.Tasks;
 public static class WorkerCommands
 {
     /// <summary>
-    /// Registers the sender as a worker for a task type until the sender stops. Replies with <see cref="WorkerRegistered"/> or a <see cref="Refusal"/>. A registered
-    /// worker receives <see cref="TaskAssigned"/> and <see cref="TaskCanceled"/> messages.
+    /// Registers the sender as a worker for a task type until the sender stops. Replies with <see cref="WorkerRegistered"/> or a <see cref="Refusal"/>. A
+    /// registered worker receives <see cref="TaskAssigned"/> and <see cref="TaskCanceled"/> messages.
     /// </summary>
     /// <param name="TaskType">The task type: 1 to 64 characters from <c>a–z 0–9 . _ -</c>, starting with a letter or digit.</param>
     /// <param name="Description">A description of the worker, written for other agents.</param>

@@ -153,7 +153,9 @@ public sealed class Campaign
     {
         if (_findingKeys.Add(GetFindingKey(finding)))
         {
-            var smallest = InputMinimizer.Shrink(input, candidate => Execution.Check(_target, candidate) is { } f && GetFindingKey(f) == GetFindingKey(finding));
+            var smallest = InputMinimizer.Shrink(input, candidate =>
+                Execution.Check(_target, candidate) is { } f && GetFindingKey(f) == GetFindingKey(finding)
+            );
             _findings.Add((smallest, finding));
             OnFinding?.Invoke(smallest, finding);
         }

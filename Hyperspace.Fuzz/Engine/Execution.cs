@@ -11,8 +11,8 @@ public sealed record Finding(string Kind, string Detail);
 public static class Execution
 {
     /// <summary>
-    /// The maximum time for one input, measured as the fastest of <see cref="MaxAttempts"/> attempts. It is far above the time of any legitimate input, so machine
-    /// load does not cause false findings.
+    /// The maximum time for one input, measured as the fastest of <see cref="MaxAttempts"/> attempts. It is far above the time of any legitimate input, so
+    /// machine load does not cause false findings.
     /// </summary>
     public static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(2);
 

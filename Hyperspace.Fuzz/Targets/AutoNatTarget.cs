@@ -46,7 +46,10 @@ internal static class AutoNatTarget
             );
             Invariant.Assert(dialled.All(a => a.Components[0].Value == Observed.ToString() && a.PeerId is null), "A third party would be dialed.");
             _ = message.DialResponse is { HasAddr: true } response ? AutoNatMessages.ParseAddress(response.Addr) : null;
-            Invariant.Assert(Message.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(message)).Equals(message), "A message changed in a serialization round trip.");
+            Invariant.Assert(
+                Message.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(message)).Equals(message),
+                "A message changed in a serialization round trip."
+            );
         }
     }
 

@@ -84,10 +84,16 @@ internal static class GossipSubTarget
 
         Invariant.Assert((roundTripped.Subscriptions ?? []).SequenceEqual(rpc.Subscriptions ?? []), "Subscriptions changed in a serialization round trip.");
         Invariant.Assert((roundTripped.Graft ?? []).SequenceEqual(rpc.Graft ?? []), "GRAFTs changed in a serialization round trip.");
-        Invariant.Assert((roundTripped.Prune ?? []).Select(FormatPrune).SequenceEqual((rpc.Prune ?? []).Select(FormatPrune)), "PRUNEs changed in a serialization round trip.");
+        Invariant.Assert(
+            (roundTripped.Prune ?? []).Select(FormatPrune).SequenceEqual((rpc.Prune ?? []).Select(FormatPrune)),
+            "PRUNEs changed in a serialization round trip."
+        );
         Invariant.Assert(AreEqual(roundTripped.IWant, rpc.IWant), "IWANTs changed in a serialization round trip.");
         Invariant.Assert(AreEqual(roundTripped.IDontWant, rpc.IDontWant), "IDONTWANTs changed in a serialization round trip.");
-        Invariant.Assert((roundTripped.IHave ?? []).Sum(i => i.Ids.Count) == (rpc.IHave ?? []).Sum(i => i.Ids.Count), "IHAVEs changed in a serialization round trip.");
+        Invariant.Assert(
+            (roundTripped.IHave ?? []).Sum(i => i.Ids.Count) == (rpc.IHave ?? []).Sum(i => i.Ids.Count),
+            "IHAVEs changed in a serialization round trip."
+        );
     }
 
     private static void Check(GossipRpc rpc)
@@ -112,7 +118,10 @@ internal static class GossipSubTarget
         {
             var roundTripped = SignedMessage.Parse(message.Encoded.Span, topics, Parameters.MaxTopicLength, Parameters.MessageIdForm);
             Invariant.Assert(
-                roundTripped is not null && roundTripped.Key == message.Key && roundTripped.Topic == message.Topic && roundTripped.SequenceNumber == message.SequenceNumber,
+                roundTripped is not null
+                    && roundTripped.Key == message.Key
+                    && roundTripped.Topic == message.Topic
+                    && roundTripped.SequenceNumber == message.SequenceNumber,
                 "A forwarded message has a different key, topic or sequence number."
             );
             Invariant.Assert(

@@ -50,7 +50,10 @@ internal static class IdentifyTarget
             _ => new Identify { SignedPeerRecord = ByteString.CopyFrom(CreateEnvelope(reader.Rest)) }.ToByteArray(),
         };
         var message = IdentifyMessage.Decode(bytes, Keys.PeerId);
-        Invariant.Assert(message.ListenAddresses.Count <= 64 && message.Protocols.Count <= 256, "The number of decoded addresses or protocols exceeds the limit.");
+        Invariant.Assert(
+            message.ListenAddresses.Count <= 64 && message.Protocols.Count <= 256,
+            "The number of decoded addresses or protocols exceeds the limit."
+        );
         Invariant.Assert(message.Protocols.All(p => p.Length is > 0 and <= 256), "A protocol name is empty or too long.");
         Invariant.Assert((message.AgentVersion?.Length ?? 0) <= 256, "The agent version is too long.");
 

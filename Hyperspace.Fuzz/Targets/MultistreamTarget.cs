@@ -20,7 +20,12 @@ internal static class MultistreamTarget
             // // A listener may receive 64 proposals of 3 bytes each and responds to each one. Two bytes of input can grow a token to 1 KiB.
             MaxLength = 8192,
             AllocationPerByte = 1024,
-            Dictionary = [.. new[] { "/multistream/1.0.0", "na", "ls", SupportedProtocol, Proposals[0], Proposals[2] }.Select(EncodeToken), [0x80, 0x08], [0x81, 0x08]],
+            Dictionary =
+            [
+                .. new[] { "/multistream/1.0.0", "na", "ls", SupportedProtocol, Proposals[0], Proposals[2] }.Select(EncodeToken),
+                [0x80, 0x08],
+                [0x81, 0x08],
+            ],
         };
 
     private static void Run(ReadOnlySpan<byte> input)
@@ -65,7 +70,10 @@ internal static class MultistreamTarget
         long sent = negotiation.Start().Length;
         for (var at = 0; at < bytes.Length; )
         {
-            Invariant.Assert(negotiation.BytesNeeded is > 0 and <= SwitchLimits.MaxMultistreamTokenBytes, "The negotiation requested zero bytes or more than the maximum token size.");
+            Invariant.Assert(
+                negotiation.BytesNeeded is > 0 and <= SwitchLimits.MaxMultistreamTokenBytes,
+                "The negotiation requested zero bytes or more than the maximum token size."
+            );
             var count = Math.Min(Math.Min(chunkSize, negotiation.BytesNeeded), bytes.Length - at);
             var step = negotiation.Receive(bytes.Slice(at, count));
             at += count;

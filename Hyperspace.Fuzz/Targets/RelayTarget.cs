@@ -73,7 +73,10 @@ internal static class RelayTarget
                 if (CircuitAddress.TryParse(address, out var circuit))
                 {
                     Invariant.Assert(address.Components.Any(c => c.Protocol == "p2p-circuit"), "An address without a relay was parsed as a circuit address.");
-                    Invariant.Assert(circuit.RelayAddress is null || circuit.RelayAddress.PeerId == circuit.Relay, "The relay address contains a different peer ID.");
+                    Invariant.Assert(
+                        circuit.RelayAddress is null || circuit.RelayAddress.PeerId == circuit.Relay,
+                        "The relay address contains a different peer ID."
+                    );
                 }
 
                 break;
@@ -88,7 +91,10 @@ internal static class RelayTarget
             var message = RelayMessages.ReadAsync(stream, parser, default).GetCompletedResult();
             var (peer, limit) = parts(message);
             _ = RelayMessages.ParsePeerId(peer);
-            Invariant.Assert(RelayMessages.ParseAddresses(peer?.Addrs ?? []).Count <= RelayServiceLimits.MaxAddresses, "The number of decoded addresses exceeds the limit.");
+            Invariant.Assert(
+                RelayMessages.ParseAddresses(peer?.Addrs ?? []).Count <= RelayServiceLimits.MaxAddresses,
+                "The number of decoded addresses exceeds the limit."
+            );
             var read = RelayLimit.FromWire(limit);
             Invariant.Assert(read.Duration >= TimeSpan.Zero, "A circuit's duration limit is negative.");
             Invariant.Assert(!read.IsLimited || RelayLimit.FromWire(read.ToWire()) == read, "A limit changed in a serialization round trip.");
@@ -98,7 +104,12 @@ internal static class RelayTarget
 
     private static void CheckReservation(ByteStream stream)
     {
-        var reservation = RelayReservation.FromResponse(RelayMessages.ReadAsync(stream, HopMessage.Parser, default).GetCompletedResult(), RelayKeys.PeerId, Local, Now);
+        var reservation = RelayReservation.FromResponse(
+            RelayMessages.ReadAsync(stream, HopMessage.Parser, default).GetCompletedResult(),
+            RelayKeys.PeerId,
+            Local,
+            Now
+        );
         Invariant.Assert(reservation.Expires > Now, "An expired reservation was accepted.");
         Invariant.Assert(reservation.Addresses.All(a => a.PeerId == RelayKeys.PeerId), "A reservation contains the address of a peer other than the relay.");
         Invariant.Assert(
@@ -106,7 +117,10 @@ internal static class RelayTarget
             "A voucher for a different peer or relay was accepted."
         );
         var wait = RelayReservation.GetRefreshDelay(Now, reservation.Expires);
-        Invariant.Assert(wait >= TimeSpan.FromSeconds(1) && wait < TimeSpan.FromDays(1), "A relay set the reservation's refresh delay outside the allowed range.");
+        Invariant.Assert(
+            wait >= TimeSpan.FromSeconds(1) && wait < TimeSpan.FromDays(1),
+            "A relay set the reservation's refresh delay outside the allowed range."
+        );
     }
 
     private static byte[] EncodeLength(int length)

@@ -72,7 +72,8 @@ internal static class WebSocketTarget
                 break;
             case 1:
                 Invariant.Assert(
-                    WebSocketUpgrade.Refusal(reader.Rest, Key) is not null || reader.Rest.IndexOf(Encoding.ASCII.GetBytes(WebSocketUpgrade.ComputeAcceptKey(Key))) >= 0,
+                    WebSocketUpgrade.Refusal(reader.Rest, Key) is not null
+                        || reader.Rest.IndexOf(Encoding.ASCII.GetBytes(WebSocketUpgrade.ComputeAcceptKey(Key))) >= 0,
                     "An upgrade was accepted without a valid Sec-WebSocket-Accept value."
                 );
                 break;

@@ -67,7 +67,10 @@ internal static class YamuxTarget
                 case 6 when host.Pick(reader.ReadByte()) is { WriteClosed: false } stream:
                     var window = stream.SendWindow;
                     var written = session.Write(stream, Zeros.AsSpan(0, reader.ReadUInt16()));
-                    Invariant.Assert((uint)written <= window && written <= Options.MaxFrameSize, "A write exceeded the remote window or the maximum frame size.");
+                    Invariant.Assert(
+                        (uint)written <= window && written <= Options.MaxFrameSize,
+                        "A write exceeded the remote window or the maximum frame size."
+                    );
                     break;
                 case 7 when host.Pick(reader.ReadByte()) is { } stream:
                     session.Consumed(stream, host.Take(stream, reader.ReadUInt16() * 16u), now);

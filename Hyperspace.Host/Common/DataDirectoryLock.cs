@@ -29,7 +29,10 @@ internal sealed class DataDirectoryLock : IDisposable
         }
         catch (IOException e) when (IsHeldByAnother(e))
         {
-            throw new CommandException($"Another peer is already running in {dataDirectory}. Stop it, or pass another directory with --data.", exitCode: ExitCode);
+            throw new CommandException(
+                $"Another peer is already running in {dataDirectory}. Stop it, or pass another directory with --data.",
+                exitCode: ExitCode
+            );
         }
     }
 

@@ -77,7 +77,12 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         if (gateway is { Cluster: not null, Database: { } database })
         {
             var address = Cluster.Get(system).SelfAddress.ToString();
-            database.Status.Gateway = new GatewayEntry(address, database.Term, ClusterMemberExtensions.BuildDigest, ClusterMemberExtensions.GetSettingsDigest(gateway));
+            database.Status.Gateway = new GatewayEntry(
+                address,
+                database.Term,
+                ClusterMemberExtensions.BuildDigest,
+                ClusterMemberExtensions.GetSettingsDigest(gateway)
+            );
         }
     }
 
@@ -143,7 +148,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     }
 
     private string? ValidateGateway(GatewayEntry gateway) =>
-        gateway.BuildDigest != ClusterMemberExtensions.BuildDigest ? "This process runs a different build than the leader and will join when both run the same build."
+        gateway.BuildDigest != ClusterMemberExtensions.BuildDigest
+            ? "This process runs a different build than the leader and will join when both run the same build."
         : gateway.SettingsDigest != ClusterMemberExtensions.GetSettingsDigest(options)
             ? "The --chains, --max-credit, --profile or failed-call policy of this process differs from the leader's. "
                 + "Use the same settings for all processes."

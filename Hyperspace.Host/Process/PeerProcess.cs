@@ -110,7 +110,9 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             {
                 if (RestoreDirectory.HasIncompleteRestore(options.DataDirectory))
                 {
-                    throw new CommandException($"A restore into {options.DataDirectory} was interrupted. Run 'hyperspace restore' again to restart it from the beginning.");
+                    throw new CommandException(
+                        $"A restore into {options.DataDirectory} was interrupted. Run 'hyperspace restore' again to restart it from the beginning."
+                    );
                 }
 
                 database = await PeerDatabase.OpenAsync(options, OnFollower, cancellationToken);

@@ -50,7 +50,8 @@ internal sealed class RestoreDirectory : IDisposable
     public string StagingFolder => GetStagingFolder(_directory);
 
     /// <summary>Returns whether a directory contains an interrupted restore.</summary>
-    public static bool HasIncompleteRestore(string directory) => Directory.Exists(GetStagingFolder(directory)) && Directory.EnumerateFileSystemEntries(GetStagingFolder(directory)).Any();
+    public static bool HasIncompleteRestore(string directory) =>
+        Directory.Exists(GetStagingFolder(directory)) && Directory.EnumerateFileSystemEntries(GetStagingFolder(directory)).Any();
 
     /// <summary>Completes the restore by moving the staged files into the data directory.</summary>
     public void Commit()

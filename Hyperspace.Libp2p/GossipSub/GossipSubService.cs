@@ -61,7 +61,12 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
             network.Handle(protocol, ServeAsync, GossipSubLimits.MaxInboundStreams);
         }
 
-        _heartbeat = _options.TimeProvider.CreateTimer(_ => OnHeartbeat(), null, _options.Parameters.HeartbeatInitialDelay, _options.Parameters.HeartbeatInterval);
+        _heartbeat = _options.TimeProvider.CreateTimer(
+            _ => OnHeartbeat(),
+            null,
+            _options.Parameters.HeartbeatInitialDelay,
+            _options.Parameters.HeartbeatInterval
+        );
         _observation = network.Observe(this);
     }
 

@@ -81,6 +81,9 @@ internal sealed class InboundBatch(GossipSubOptions options)
     private void Add(ReadOnlyMemory<byte> frame)
     {
         Bytes += frame.Length;
-        Rpcs.Add(GossipRpcCodec.Decode(frame.Span, _topics, options.Parameters) ?? throw new InvalidDataException("Invalid GossipSub RPC: malformed protobuf message."));
+        Rpcs.Add(
+            GossipRpcCodec.Decode(frame.Span, _topics, options.Parameters)
+                ?? throw new InvalidDataException("Invalid GossipSub RPC: malformed protobuf message.")
+        );
     }
 }

@@ -120,7 +120,9 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
     {
         lock (_gate)
         {
-            return IsCongested ? (_capacityAvailable ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
+            return IsCongested
+                ? (_capacityAvailable ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task
+                : Task.CompletedTask;
         }
     }
 }

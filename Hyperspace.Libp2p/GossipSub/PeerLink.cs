@@ -4,7 +4,14 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>Manages the single outbound GossipSub stream to a peer. Opens the stream, writes queued frames, and reopens the stream after a failure.</summary>
-internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions options, Action<PeerLink> onReopened, Action<PeerLink> onLost, Action<int> onWritten)
+internal sealed class PeerLink(
+    ISwitch network,
+    PeerId peer,
+    GossipSubOptions options,
+    Action<PeerLink> onReopened,
+    Action<PeerLink> onLost,
+    Action<int> onWritten
+)
 {
     private const int BufferSize = 64 << 10;
     private const int MaxDelayFactor = 32;

@@ -141,7 +141,13 @@ internal sealed class SignedMessage
     /// Parses a message, or returns null if the bytes are not valid protobuf. A message that fails StrictSign's structural checks is returned as
     /// <see cref="Authenticity.Invalid"/>, so that the sender can be penalized.
     /// </summary>
-    public static SignedMessage? Parse(ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength, MessageIdForm form, MessageIdFunction? idFunction = null)
+    public static SignedMessage? Parse(
+        ReadOnlySpan<byte> encoded,
+        TopicTable topics,
+        int maxTopicLength,
+        MessageIdForm form,
+        MessageIdFunction? idFunction = null
+    )
     {
         ReadOnlySpan<byte> from = default,
             data = default,

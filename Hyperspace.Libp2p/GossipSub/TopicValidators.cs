@@ -44,8 +44,8 @@ internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeP
     public Task AcquireSlotAsync(CancellationToken cancellationToken) => _slots.WaitAsync(cancellationToken);
 
     /// <summary>
-    /// Runs the topic's validator in a slot acquired with <see cref="AcquireSlotAsync"/>. Returns <see cref="Validation.Ignore"/> on timeout. The slot is released
-    /// only when the validator finishes, so validators that ignore cancellation cannot accumulate.
+    /// Runs the topic's validator in a slot acquired with <see cref="AcquireSlotAsync"/>. Returns <see cref="Validation.Ignore"/> on timeout. The slot is
+    /// released only when the validator finishes, so validators that ignore cancellation cannot accumulate.
     /// </summary>
     public async Task<Validation> ValidateAsync(PubSubMessage message, CancellationToken cancellationToken)
     {

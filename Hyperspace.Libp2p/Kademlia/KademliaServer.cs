@@ -108,12 +108,18 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             return (default, "The validator for the key's namespace rejected the value.");
         }
 
-        if (GetStoredRecord(key.Span, now) is { } stored && !stored.Value.Span.SequenceEqual(value.Span) && validator.Select(key.Span, [stored.Value, value]) == 0)
+        if (
+            GetStoredRecord(key.Span, now) is { } stored
+            && !stored.Value.Span.SequenceEqual(value.Span)
+            && validator.Select(key.Span, [stored.Value, value]) == 0
+        )
         {
             return (stored.Value, null);
         }
 
-        return Records.Put(key.Span, value.Span, source, now) ? (value, null) : (default, "The record store is full, and the stored records are closer to this peer.");
+        return Records.Put(key.Span, value.Span, source, now)
+            ? (value, null)
+            : (default, "The record store is full, and the stored records are closer to this peer.");
     }
 
     /// <summary>

@@ -171,7 +171,9 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     public async Task<ReadOnlyMemory<byte>?> GetValueAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default)
     {
         using var stop = CreateLinkedCancellation(cancellationToken);
-        return ValueSearch.Create(key, _node, _maintenance, _options, _time) is { } search ? await search.RunAsync(null, stop.Token).ConfigureAwait(false) : null;
+        return ValueSearch.Create(key, _node, _maintenance, _options, _time) is { } search
+            ? await search.RunAsync(null, stop.Token).ConfigureAwait(false)
+            : null;
     }
 
     /// <inheritdoc/>

@@ -25,5 +25,6 @@ internal sealed class OffenseTracker(int maxOffenses, TimeSpan banDuration, int 
     }
 
     /// <summary>Returns whether a peer is banned.</summary>
-    public bool IsBanned(PeerId peer, DateTimeOffset now) => _peers.TryGetValue(peer, out var known) && known.Count > maxOffenses && now - known.Last < banDuration;
+    public bool IsBanned(PeerId peer, DateTimeOffset now) =>
+        _peers.TryGetValue(peer, out var known) && known.Count > maxOffenses && now - known.Last < banDuration;
 }

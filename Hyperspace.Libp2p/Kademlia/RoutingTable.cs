@@ -90,7 +90,11 @@ internal sealed class RoutingTable
         {
             if (live[index].Group == group)
             {
-                return new SeenResult(WithBucket(at, new Bucket(live.SetItem(index, live[index] with { LastSeen = now, Failures = 0 }), replacements), 0), true, null);
+                return new SeenResult(
+                    WithBucket(at, new Bucket(live.SetItem(index, live[index] with { LastSeen = now, Failures = 0 }), replacements), 0),
+                    true,
+                    null
+                );
             }
 
             // The peer's address block changed, so apply the IP group limits again.
@@ -142,12 +146,16 @@ internal sealed class RoutingTable
         var (at, index) = Find(peer);
         if (index < 0)
         {
-            return at >= _buckets.Length ? this : WithBucket(at, _buckets[at] with { Replacements = _buckets[at].Replacements.RemoveAll(e => e.Peer == peer) }, 0);
+            return at >= _buckets.Length
+                ? this
+                : WithBucket(at, _buckets[at] with { Replacements = _buckets[at].Replacements.RemoveAll(e => e.Peer == peer) }, 0);
         }
 
         var (live, replacements) = _buckets[at];
         live = live.RemoveAt(index);
-        return replacements.IsEmpty ? WithBucket(at, new Bucket(live, replacements), -1) : WithBucket(at, new Bucket(live.Add(replacements[^1]), replacements.RemoveAt(replacements.Length - 1)), 0);
+        return replacements.IsEmpty
+            ? WithBucket(at, new Bucket(live, replacements), -1)
+            : WithBucket(at, new Bucket(live.Add(replacements[^1]), replacements.RemoveAt(replacements.Length - 1)), 0);
     }
 
     /// <summary>Returns the peers closest to <paramref name="target"/>, closest first.</summary>
@@ -182,7 +190,8 @@ internal sealed class RoutingTable
         }
     }
 
-    private static int CountInGroup(AddressBlock group, Bucket bucket) => bucket.Live.Count(e => e.Group == group) + bucket.Replacements.Count(e => e.Group == group);
+    private static int CountInGroup(AddressBlock group, Bucket bucket) =>
+        bucket.Live.Count(e => e.Group == group) + bucket.Replacements.Count(e => e.Group == group);
 
     private bool IsWithinIpGroupLimits(AddressBlock? group, Bucket bucket, int at)
     {

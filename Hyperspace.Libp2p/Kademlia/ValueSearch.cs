@@ -28,7 +28,13 @@ internal sealed class ValueSearch
     ) => (_key, _validator, _node, _maintenance, _options, _time) = (key, validator, node, maintenance, options, time);
 
     /// <summary>Creates a search without starting it. Returns null if the key is too long or has no validator.</summary>
-    public static ValueSearch? Create(ReadOnlyMemory<byte> key, KademliaNode node, KademliaMaintenance maintenance, KademliaOptions options, TimeProvider time) =>
+    public static ValueSearch? Create(
+        ReadOnlyMemory<byte> key,
+        KademliaNode node,
+        KademliaMaintenance maintenance,
+        KademliaOptions options,
+        TimeProvider time
+    ) =>
         key.Length <= options.MaxKeyBytes && node.WithLock(s => s.GetValidator(key.Span)) is { } validator
             ? new ValueSearch(key, validator, node, maintenance, options, time)
             : null;

@@ -47,7 +47,9 @@ internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
 
     /// <summary>Returns a record's value and receive time, or null if the record is absent or expired.</summary>
     public (ReadOnlyMemory<byte> Value, DateTimeOffset ReceivedAt)? Get(ReadOnlySpan<byte> key, DateTimeOffset now) =>
-        _entries.TryGetValue(DhtKey.From(key).DistanceTo(self), out var entry) && entry.IsAlive(now, limits.TimeToLive) ? (entry.Value, entry.ReceivedAt) : null;
+        _entries.TryGetValue(DhtKey.From(key).DistanceTo(self), out var entry) && entry.IsAlive(now, limits.TimeToLive)
+            ? (entry.Value, entry.ReceivedAt)
+            : null;
 
     /// <summary>Removes a record.</summary>
     public void Remove(ReadOnlySpan<byte> key) => Remove(DhtKey.From(key).DistanceTo(self));

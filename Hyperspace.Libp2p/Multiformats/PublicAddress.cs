@@ -29,5 +29,7 @@ internal static class PublicAddress
 
     /// <summary>Returns whether the address is publicly routable.</summary>
     public static bool IsPublic(IPAddress ip) =>
-        ip.AddressFamily == AddressFamily.InterNetworkV6 ? Global6.Contains(ip) && !Documentation6.Contains(ip) : !Array.Exists(SpecialPurposeNetworks, n => n.Contains(ip));
+        ip.AddressFamily == AddressFamily.InterNetworkV6
+            ? Global6.Contains(ip) && !Documentation6.Contains(ip)
+            : !Array.Exists(SpecialPurposeNetworks, n => n.Contains(ip));
 }

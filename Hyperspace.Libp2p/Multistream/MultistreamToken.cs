@@ -54,9 +54,7 @@ internal sealed class MultistreamToken
                 case OperationStatus.NeedMoreData when _prefixLength < _prefix.Length:
                     return null;
                 default:
-                    throw new MultistreamException(
-                        $"Invalid multistream-select token length: expected 1 to {SwitchLimits.MaxMultistreamTokenBytes} bytes."
-                    );
+                    throw new MultistreamException($"Invalid multistream-select token length: expected 1 to {SwitchLimits.MaxMultistreamTokenBytes} bytes.");
             }
         }
 

@@ -21,7 +21,8 @@ internal sealed class CircuitTransport : ITransport
     private readonly ILogger _logger;
 
     /// <summary>
-    /// Creates the transport and registers the STOP protocol handler on <paramref name="peers"/>. Also pass the transport to <see cref="Libp2pSwitch.AddTransport"/>.
+    /// Creates the transport and registers the STOP protocol handler on <paramref name="peers"/>. Also pass the transport to
+    /// <see cref="Libp2pSwitch.AddTransport"/>.
     /// </summary>
     public CircuitTransport(Libp2pSwitch peers, TimeProvider time, ILogger logger)
     {

@@ -27,7 +27,12 @@ public sealed class RelayReservationManager : IAsyncDisposable
     /// <param name="time">The time provider.</param>
     /// <param name="logger">The logger.</param>
     /// <exception cref="ArgumentException">A relay address has no peer id.</exception>
-    public RelayReservationManager(Libp2pSwitch peers, IReadOnlyList<Multiaddr> relays, TimeProvider? time = null, ILogger<RelayReservationManager>? logger = null)
+    public RelayReservationManager(
+        Libp2pSwitch peers,
+        IReadOnlyList<Multiaddr> relays,
+        TimeProvider? time = null,
+        ILogger<RelayReservationManager>? logger = null
+    )
     {
         ArgumentNullException.ThrowIfNull(relays);
         if (relays.FirstOrDefault(r => r.PeerId is null) is { } withoutPeerId)

@@ -90,7 +90,9 @@ public static class RpcUnary
         ReadOnlyMemory<byte>? response = null;
         await foreach (var frame in rpc.CallAsync(peer, method, payload, deadline, cancellationToken).ConfigureAwait(false))
         {
-            response = response is null ? frame : throw new RpcException(RpcStatus.Internal, $"The peer returned more than one frame for unary method '{method}'.");
+            response = response is null
+                ? frame
+                : throw new RpcException(RpcStatus.Internal, $"The peer returned more than one frame for unary method '{method}'.");
         }
 
         return response ?? throw new RpcException(RpcStatus.Internal, $"The peer completed '{method}' without returning a response.");

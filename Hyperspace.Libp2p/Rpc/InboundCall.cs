@@ -173,7 +173,10 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
                 var frame = frames.Current;
                 if (frame.Length > options.MaxFrameBytes)
                 {
-                    throw new RpcException(RpcStatus.ResourceExhausted, $"A response frame of '{call.Method}' exceeds the maximum of {options.MaxFrameBytes} bytes.");
+                    throw new RpcException(
+                        RpcStatus.ResourceExhausted,
+                        $"A response frame of '{call.Method}' exceeds the maximum of {options.MaxFrameBytes} bytes."
+                    );
                 }
 
                 last = RpcFrames.EncodePayload(frame);

@@ -92,7 +92,10 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
                     case Response.FrameOneofCase.Payload:
                         return response.Payload.Length <= options.MaxFrameBytes
                             ? response.Payload.Memory
-                            : throw new RpcException(RpcStatus.ResourceExhausted, $"A response frame from the peer exceeds the maximum of {options.MaxFrameBytes} bytes.");
+                            : throw new RpcException(
+                                RpcStatus.ResourceExhausted,
+                                $"A response frame from the peer exceeds the maximum of {options.MaxFrameBytes} bytes."
+                            );
                     case Response.FrameOneofCase.End:
                         (_ended, _status) = (true, Ok);
                         return null;
@@ -142,7 +145,11 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         e switch
         {
             MessageTooLargeException => new RpcException(RpcStatus.ResourceExhausted, $"The peer's response is too large: {e.Message}", e),
-            MessageFramingException or InvalidProtocolBufferException => new RpcException(RpcStatus.Internal, "The peer's response is not a valid RPC message.", e),
+            MessageFramingException or InvalidProtocolBufferException => new RpcException(
+                RpcStatus.Internal,
+                "The peer's response is not a valid RPC message.",
+                e
+            ),
             IOException or ObjectDisposedException => new RpcException(RpcStatus.Unavailable, $"The call to '{method}' failed: {e.Message}", e),
             _ when _callerToken.IsCancellationRequested => new OperationCanceledException($"The call to '{method}' was canceled.", e, _callerToken),
             _ when _stopping.IsCancellationRequested => new RpcException(RpcStatus.Unavailable, "This peer is shutting down.", e),

@@ -121,7 +121,8 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
     /// <summary>
     /// Returns the best connection to a peer, or null. A limited connection is returned only if it is allowed and no other connection exists.
     /// </summary>
-    public PeerConnection? SelectBest(PeerId peer, bool allowLimited = false) => SelectBest(peer, c => !c.Limited) ?? (allowLimited ? SelectBest(peer, _ => true) : null);
+    public PeerConnection? SelectBest(PeerId peer, bool allowLimited = false) =>
+        SelectBest(peer, c => !c.Limited) ?? (allowLimited ? SelectBest(peer, _ => true) : null);
 
     /// <summary>
     /// Returns the oldest usable connection to a peer that matches the filter. While a liveness probe is pending, prefers the connection that received data

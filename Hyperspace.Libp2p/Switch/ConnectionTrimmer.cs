@@ -17,7 +17,12 @@ internal static class ConnectionTrimmer
     /// Returns the connections to close to reach the low watermark, or none if the count does not exceed the high watermark. Skips protected connections and
     /// those in their grace period. Limited connections are closed first, then those with the lowest tag value, the fewest streams and the longest idle time.
     /// </summary>
-    public static IReadOnlyList<T> SelectConnectionsToClose<T>(IReadOnlyCollection<TrimCandidate<T>> connections, int highWater, int lowWater, TimeSpan grace) =>
+    public static IReadOnlyList<T> SelectConnectionsToClose<T>(
+        IReadOnlyCollection<TrimCandidate<T>> connections,
+        int highWater,
+        int lowWater,
+        TimeSpan grace
+    ) =>
         connections.Count <= highWater
             ? []
             :

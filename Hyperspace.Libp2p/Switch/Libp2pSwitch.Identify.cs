@@ -20,7 +20,11 @@ public sealed partial class Libp2pSwitch
         if (!await _identify.IdentifyAsync(connection, linked.Token).ConfigureAwait(false) && !connection.ClosedToken.IsCancellationRequested)
         {
             // Report the peer even though Identify failed, so that observers do not wait forever.
-            _observers.OnIdentified(_store.GetOrAdd(connection.RemotePeer), connection.Limited ? 0 : _connections.GetEpoch(connection.RemotePeer), changed: false);
+            _observers.OnIdentified(
+                _store.GetOrAdd(connection.RemotePeer),
+                connection.Limited ? 0 : _connections.GetEpoch(connection.RemotePeer),
+                changed: false
+            );
         }
     }
 

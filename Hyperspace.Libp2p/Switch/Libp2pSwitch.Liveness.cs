@@ -35,11 +35,15 @@ public sealed partial class Libp2pSwitch
         while (true)
         {
             var probedAt = _options.TimeProvider.GetTimestamp();
-            await Task.Delay(DeadConnectionDetector<PeerConnection>.CheckInterval, _options.TimeProvider, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(DeadConnectionDetector<PeerConnection>.CheckInterval, _options.TimeProvider, _stopped)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             DeadConnectionDetector<PeerConnection>.Verdict verdict;
             lock (_gate)
             {
-                verdict = detector.Check([.. _connections.GetConnections(peer).Select(c => (c, c.HasPendingProbe))], _options.TimeProvider.GetElapsedTime(probedAt));
+                verdict = detector.Check(
+                    [.. _connections.GetConnections(peer).Select(c => (c, c.HasPendingProbe))],
+                    _options.TimeProvider.GetElapsedTime(probedAt)
+                );
                 if (verdict.Done || _stopped.IsCancellationRequested)
                 {
                     _suspectedPeers.Remove(peer);
@@ -118,7 +122,8 @@ public sealed partial class Libp2pSwitch
             timeout = DeadConnectionDetector<PeerConnection>.CheckInterval;
             if (
                 _connections.SelectBest(connection.RemotePeer, runOnLimited) is { } other
-                && _options.TimeProvider.GetElapsedTime(connection.LastReceivedAt, other.LastReceivedAt) > 2 * DeadConnectionDetector<PeerConnection>.CheckInterval
+                && _options.TimeProvider.GetElapsedTime(connection.LastReceivedAt, other.LastReceivedAt)
+                    > 2 * DeadConnectionDetector<PeerConnection>.CheckInterval
             )
             {
                 _ = AbandonAsync(opening);

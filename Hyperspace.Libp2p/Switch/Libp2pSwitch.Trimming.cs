@@ -35,7 +35,9 @@ public sealed partial class Libp2pSwitch
                 );
             })
             .ToArray();
-        foreach (var connection in ConnectionTrimmer.SelectConnectionsToClose(candidates, _options.HighWater, _options.LowWater, _options.ConnectionGracePeriod))
+        foreach (
+            var connection in ConnectionTrimmer.SelectConnectionsToClose(candidates, _options.HighWater, _options.LowWater, _options.ConnectionGracePeriod)
+        )
         {
             _tasks.Run(() => connection.CloseAsync());
         }

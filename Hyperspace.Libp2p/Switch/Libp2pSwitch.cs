@@ -250,7 +250,9 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         if (_disposed != 0 || !_connections.TryAdd(connection, IsExempt(upgraded.RemoteAddress) ? null : IpGroup.From(upgraded.RemoteAddress)))
         {
             Dialer.Discard(upgraded);
-            throw new IOException($"The connection with {upgraded.RemotePeer} was rejected because a connection limit was reached or the switch is shutting down.");
+            throw new IOException(
+                $"The connection with {upgraded.RemotePeer} was rejected because a connection limit was reached or the switch is shutting down."
+            );
         }
 
         _dialer.Backoff.RecordSuccess(upgraded.RemotePeer);

@@ -53,7 +53,14 @@ internal sealed partial class PeerConnection
     /// <param name="logger">The logger for the reason that the connection closed.</param>
     /// <param name="onInboundStream">Called for each inbound stream. Runs under the lock and must not block.</param>
     /// <param name="onUnresponsive">Called when the remote peer has been unresponsive for too long.</param>
-    public PeerConnection(UpgradedConnection upgraded, YamuxOptions muxer, SwitchOptions options, ILogger logger, Action<PeerStream> onInboundStream, Action<PeerConnection> onUnresponsive)
+    public PeerConnection(
+        UpgradedConnection upgraded,
+        YamuxOptions muxer,
+        SwitchOptions options,
+        ILogger logger,
+        Action<PeerStream> onInboundStream,
+        Action<PeerConnection> onUnresponsive
+    )
     {
         _upgraded = upgraded;
         _session = new YamuxSession(!upgraded.Inbound, muxer, this);

@@ -40,7 +40,8 @@ internal abstract class DuplexStream : Stream
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException("Synchronous reads are not supported. Use ReadAsync.");
 
     /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException("Synchronous writes are not supported. Use WriteAsync.");
+    public override void Write(byte[] buffer, int offset, int count) =>
+        throw new NotSupportedException("Synchronous writes are not supported. Use WriteAsync.");
 
     /// <inheritdoc/>
     public override void Flush() { }

@@ -27,7 +27,9 @@ internal static class WebSocketUpgrade
             $"GET / HTTP/1.1\r\nHost: {host}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: {key}\r\n\r\n";
         await transport.WriteAsync(Encoding.ASCII.GetBytes(request), cancellationToken).ConfigureAwait(false);
         var (head, rest) = await HttpHead.ReadAsync(transport, cancellationToken).ConfigureAwait(false);
-        return Refusal(head, key) is { } reason ? throw new IOException($"WebSocket handshake with {host} failed: {reason}") : Open(transport, rest, isServer: false);
+        return Refusal(head, key) is { } reason
+            ? throw new IOException($"WebSocket handshake with {host} failed: {reason}")
+            : Open(transport, rest, isServer: false);
     }
 
     /// <summary>Runs the server handshake and returns the WebSocket as a byte stream.</summary>

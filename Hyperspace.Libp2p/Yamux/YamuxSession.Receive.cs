@@ -182,7 +182,9 @@ internal sealed partial class YamuxSession
             : stream.ReceiveWindow;
         if (header.Length > allowed)
         {
-            throw new YamuxException($"Yamux window exceeded: the remote peer sent a frame of {header.Length} bytes, but the stream's window is {allowed} bytes.");
+            throw new YamuxException(
+                $"Yamux window exceeded: the remote peer sent a frame of {header.Length} bytes, but the stream's window is {allowed} bytes."
+            );
         }
 
         if (stream is not null)

@@ -91,7 +91,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
-    /// Stops delivering a stream's data to the host. The stream is reset if the remote peer's FIN does not arrive within <see cref="YamuxOptions.LingerTimeout"/>.
+    /// Stops delivering a stream's data to the host. The stream is reset if the remote peer's FIN does not arrive within
+    /// <see cref="YamuxOptions.LingerTimeout"/>.
     /// </summary>
     public void Discard(YamuxStream stream, TimeSpan now)
     {

@@ -68,7 +68,10 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
         await BuyAsync();
         await RestoreAsync();
         await BuyAsync();
-        Assert.Equal(["closed 0.02", "open 0.02"], (await GetConsistentChannelsAsync()).Select(c => $"{c["phase"]} {c["accepted"]}").Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["closed 0.02", "open 0.02"],
+            (await GetConsistentChannelsAsync()).Select(c => $"{c["phase"]} {c["accepted"]}").Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]
@@ -185,7 +188,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
     {
         static string Describe(JsonNode channel) =>
             $"{channel["channelId"]} {channel["phase"]}: {channel["spent"] ?? channel["accepted"]} of {channel["deposit"]}, {channel["callRefunds"]} "
-                + $"refunded";
+            + $"refunded";
         var paying = (await _api.CallAsync("micropayments.channel.list"))!.AsArray().Select(c => c!).ToList();
         var receiving = (await payee.CallAsync("micropayments.channel.list"))["result"]!
             .AsArray()

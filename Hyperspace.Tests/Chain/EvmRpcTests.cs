@@ -60,7 +60,11 @@ public sealed class EvmRpcTests
         Assert.DoesNotContain("127.0.0.1", gone.Message, StringComparison.Ordinal);
         await using var silent = new ScriptedNode(_ => null);
         using var waiting = new EvmRpc(silent.Options, TimeSpan.FromMilliseconds(100));
-        Assert.Contains("did not respond within", (await Assert.ThrowsAsync<IOException>(() => waiting.GetBlockNumberAsync(default))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "did not respond within",
+            (await Assert.ThrowsAsync<IOException>(() => waiting.GetBlockNumberAsync(default))).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

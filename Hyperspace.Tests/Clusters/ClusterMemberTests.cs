@@ -190,7 +190,11 @@ public class ClusterMemberTests(PostgresServer server)
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         await using var stalled = await PostgresConnection.OpenAsync(
-            PostgresConnection.BuildConnectionString(PostgresServer.Parse(cluster.Database), isPooled: false, applicationName: PostgresConnection.MemberApplicationName)
+            PostgresConnection.BuildConnectionString(
+                PostgresServer.Parse(cluster.Database),
+                isPooled: false,
+                applicationName: PostgresConnection.MemberApplicationName
+            )
         );
         await using var write = stalled.Command("BEGIN; SELECT hyperspace.hold_term(1, false)");
         await write.ExecuteNonQueryAsync();
@@ -203,7 +207,10 @@ public class ClusterMemberTests(PostgresServer server)
     public async Task Process_with_a_different_build_or_settings_does_not_join_and_reports_why()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
-        var (older, dearer) = (cluster.StartMember(shown: entry => entry with { BuildDigest = "0" }), cluster.StartMember(options => options with { MaxCreditMicro = 1 }));
+        var (older, dearer) = (
+            cluster.StartMember(shown: entry => entry with { BuildDigest = "0" }),
+            cluster.StartMember(options => options with { MaxCreditMicro = 1 })
+        );
         var far = cluster.StartMember(shown: entry => entry with { Address = entry.Address.Replace("127.0.0.1", "192.0.2.1", StringComparison.Ordinal) });
         await Eventually.TrueAsync(() => older.JoinProblem is not null && dearer.JoinProblem is not null && far.JoinProblem is not null);
         Assert.Contains("a different build", older.JoinProblem, StringComparison.Ordinal);

@@ -239,7 +239,9 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
                 VALUES (gen_random_uuid(), '{Environment.MachineName}', 1, true, {seen})
                 """
             );
-            var diagnosis = await new StoppedPeerDiagnosis(Second, () => (options, ((IPEndPoint)taken.LocalEndpoint).Port), _ => 1L << 40).DiagnoseAsync(default);
+            var diagnosis = await new StoppedPeerDiagnosis(Second, () => (options, ((IPEndPoint)taken.LocalEndpoint).Port), _ => 1L << 40).DiagnoseAsync(
+                default
+            );
             Assert.Equal(isNamed, diagnosis.Findings.Any(finding => finding.Part == "ports"));
         }
     }

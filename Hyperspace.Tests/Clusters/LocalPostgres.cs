@@ -53,7 +53,9 @@ public class LocalPostgres
     /// <summary>Runs SQL on a database and returns the scalar result.</summary>
     public static async Task<T> QueryAsync<T>(string url, string sql)
     {
-        await using var connection = new NpgsqlConnection(Hyperspace.Actors.Persistence.Postgres.PostgresConnection.BuildConnectionString(Parse(url), isPooled: false));
+        await using var connection = new NpgsqlConnection(
+            Hyperspace.Actors.Persistence.Postgres.PostgresConnection.BuildConnectionString(Parse(url), isPooled: false)
+        );
         await connection.OpenAsync();
         await using var command = new NpgsqlCommand(sql, connection);
         return (T)(await command.ExecuteScalarAsync())!;

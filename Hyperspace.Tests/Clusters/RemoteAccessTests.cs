@@ -103,7 +103,10 @@ public sealed class RemoteAccessTests : IAsyncLifetime
         // This client trusts the peer's certificate, but the peer does not know the client's key.
         var strangers = new RemoteClientAllowlist(Path.Combine(_directory.FullName, "stranger"));
         Directory.CreateDirectory(Path.Combine(_directory.FullName, "stranger"));
-        File.Copy(Path.Combine(Data, RemoteClientAllowlist.CertificateFile), Path.Combine(_directory.FullName, "stranger", RemoteClientAllowlist.CertificateFile));
+        File.Copy(
+            Path.Combine(Data, RemoteClientAllowlist.CertificateFile),
+            Path.Combine(_directory.FullName, "stranger", RemoteClientAllowlist.CertificateFile)
+        );
         var forged = Path.Combine(_directory.FullName, "stranger.pfx");
         await File.WriteAllBytesAsync(forged, strangers.Allow("orders"));
         await using var stranger = new PeerConnection(_peer.RemoteAddress!, forged);

@@ -72,7 +72,9 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             using var copy = MatrixStore.Open(second, out _);
             var there = new CapabilityIndex(copy);
             Assert.NotEmpty(there.SearchLexical("charts"));
-            Assert.All(["charts", "helm deploy", "rollback", "ops", "adds", "file"], query => Assert.Equal(index.SearchLexical(query), there.SearchLexical(query)));
+            Assert.All(["charts", "helm deploy", "rollback", "ops", "adds", "file"], query =>
+                Assert.Equal(index.SearchLexical(query), there.SearchLexical(query))
+            );
         }
     }
 

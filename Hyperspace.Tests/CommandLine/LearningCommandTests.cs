@@ -79,7 +79,12 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         Assert.Equal(MethodsWithoutCommand, without);
 
         var page = await File.ReadAllTextAsync(Path.Combine(root, "docs", "command-line.md"));
-        var listed = CommandTree.GetLeafCommands(CommandTree.CreateRoot()).Where(verb => !verb.Verb.Hidden).Select(verb => string.Join(' ', verb.Path)).Except(BuildOnlyCommands).ToList();
+        var listed = CommandTree
+            .GetLeafCommands(CommandTree.CreateRoot())
+            .Where(verb => !verb.Verb.Hidden)
+            .Select(verb => string.Join(' ', verb.Path))
+            .Except(BuildOnlyCommands)
+            .ToList();
         Assert.Contains("curriculum", listed);
         Assert.Contains("ledger close-round", listed);
         Assert.All(listed, verb => Assert.Matches($@"`{verb}[ `]", page));

@@ -87,12 +87,7 @@ public sealed class StartAndStopTests : IDisposable
     [InlineData(false, true, null, "HYPERSPACE_API_PORT")]
     [InlineData(false, false, null, "HYPERSPACE_API_PORT", "HYPERSPACE_LISTEN")]
     [InlineData(false, false, "7500", "HYPERSPACE_LISTEN")]
-    public void Restarted_peer_changes_only_the_ports_that_are_in_use(
-        bool isApiFree,
-        bool isListenFree,
-        string? apiPort,
-        params string[] instead
-    ) =>
+    public void Restarted_peer_changes_only_the_ports_that_are_in_use(bool isApiFree, bool isListenFree, string? apiPort, params string[] instead) =>
         Assert.Equal(
             instead,
             BackgroundPeer

@@ -55,17 +55,31 @@ public sealed class DiagnosisTests : IAsyncLifetime
     {
         var peer = PeerIdOf(9);
         var dead = await FindAsync("bootstrap", Options(At(FreePort(), peer)));
-        Assert.EndsWith($"Cannot reach the bootstrap peer /ip4/127.0.0.1/tcp/{dead.Problem.Split('/')[4]}/p2p/{peer}: nothing is listening on port " + dead.Problem.Split('/')[4] + ".", dead.Problem, StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"Cannot reach the bootstrap peer /ip4/127.0.0.1/tcp/{dead.Problem.Split('/')[4]}/p2p/{peer}: nothing is listening on port "
+                + dead.Problem.Split('/')[4]
+                + ".",
+            dead.Problem,
+            StringComparison.Ordinal
+        );
 
         var other = await StartOtherPeerAsync(TimeProvider.System);
         var renamed = await FindAsync("bootstrap", Options(other.WithoutPeer().WithPeer(peer)));
-        Assert.EndsWith($"Cannot reach the bootstrap peer {other.WithoutPeer().WithPeer(peer)}: a different peer ({other.PeerId}) is listening at that address.", renamed.Problem, StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"Cannot reach the bootstrap peer {other.WithoutPeer().WithPeer(peer)}: a different peer ({other.PeerId}) is listening at that address.",
+            renamed.Problem,
+            StringComparison.Ordinal
+        );
 
         // Simulate a user who mistakes the API port for the libp2p port.
         await using var site = await LoopbackSite.StartAsync(s => s.MapGet("/", () => "hello"));
         var port = new Uri(site.Urls.First()).Port;
         var program = await FindAsync("bootstrap", Options(At(port, peer)));
-        Assert.EndsWith($"Cannot reach the bootstrap peer {At(port, peer)}: the service on port {port} is not a libp2p peer.", program.Problem, StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"Cannot reach the bootstrap peer {At(port, peer)}: the service on port {port} is not a libp2p peer.",
+            program.Problem,
+            StringComparison.Ordinal
+        );
         Assert.Contains("7421", program.Remedy, StringComparison.Ordinal);
         Assert.Contains(
             "default port of the local API",
@@ -95,7 +109,11 @@ public sealed class DiagnosisTests : IAsyncLifetime
     public async Task Unreachable_database_is_reported()
     {
         var database = new DatabaseOptions(Clusters.LocalPostgres.Parse($"postgres://127.0.0.1:{FreePort()}/peer"));
-        Assert.Contains("Cannot connect to the database", (await FindAsync("database", Options() with { Database = database })).Problem, StringComparison.Ordinal);
+        Assert.Contains(
+            "Cannot connect to the database",
+            (await FindAsync("database", Options() with { Database = database })).Problem,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -146,7 +164,11 @@ public sealed class DiagnosisTests : IAsyncLifetime
     public async Task Unresponsive_peer_that_holds_the_lock_is_distinguished_from_a_stopped_peer()
     {
         using var held = DataDirectoryLock.Acquire(_directory.FullName);
-        Assert.Contains($"has locked {_directory.FullName} but is not responding", Assert.Single(await DiagnoseAsync(Options())).Problem, StringComparison.Ordinal);
+        Assert.Contains(
+            $"has locked {_directory.FullName} but is not responding",
+            Assert.Single(await DiagnoseAsync(Options())).Problem,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -48,5 +48,7 @@ internal sealed class LocalMessageSerializer : Serializer
     }
 
     public override object FromBinary(byte[] bytes, Type type) =>
-        InFlight.TryRemove(BitConverter.ToInt64(bytes), out var message) ? message : throw new SerializationException("The message was serialized by another process.");
+        InFlight.TryRemove(BitConverter.ToInt64(bytes), out var message)
+            ? message
+            : throw new SerializationException("The message was serialized by another process.");
 }

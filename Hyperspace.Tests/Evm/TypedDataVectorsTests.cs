@@ -278,7 +278,12 @@ public sealed class TypedDataVectorsTests : IDisposable
         var wallet = JsonNode.Parse(result.Output)!;
         Assert.Matches("^0x[0-9a-f]{40}$", wallet["address"]!.GetValue<string>());
         Assert.Equal("NBitcoin", wallet["secp256k1"]!.GetValue<string>());
-        var refused = await Cli.RunAsync(new Dictionary<string, string> { [Secp256k1.EnvironmentVariable] = "openssl" }, "wallet", "--data", _directory.FullName);
+        var refused = await Cli.RunAsync(
+            new Dictionary<string, string> { [Secp256k1.EnvironmentVariable] = "openssl" },
+            "wallet",
+            "--data",
+            _directory.FullName
+        );
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains(Secp256k1.EnvironmentVariable, refused.Errors, StringComparison.Ordinal);
     }

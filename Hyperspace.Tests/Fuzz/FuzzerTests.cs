@@ -24,7 +24,8 @@ public class FuzzerTests
     }
 
     [Fact]
-    public void Expected_protocol_error_is_not_a_finding() => Assert.Empty(Run(Planted(_ => throw new FormatException("as promised")), executions: 1000).Findings);
+    public void Expected_protocol_error_is_not_a_finding() =>
+        Assert.Empty(Run(Planted(_ => throw new FormatException("as promised")), executions: 1000).Findings);
 
     [Fact]
     public void Allocation_from_an_unchecked_length_is_found()

@@ -154,7 +154,9 @@ public class HostileRpcTests(TargetPeer target)
         await target.AssertHealthyAsync();
         await enough.CancelAsync();
         await Task.WhenAll(calls);
-        await Eventually.TrueAsync(async () => await CallAsync(neighbour, RpcFrames.EncodeRequest(RpcMethods.CapabilitiesGet, default, Deadline, null)) == "Payload");
+        await Eventually.TrueAsync(async () =>
+            await CallAsync(neighbour, RpcFrames.EncodeRequest(RpcMethods.CapabilitiesGet, default, Deadline, null)) == "Payload"
+        );
     }
 
     /// <summary>Sends raw bytes and describes the first response as "Payload", an error status or "reset".</summary>

@@ -30,7 +30,12 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("selfImproving.preview", """{"taskType":"api","steps":[],"reward":1}""", "INVALID_PARAMS", "at least one step")]
     [InlineData("selfImproving.preview", """{"taskType":"api","steps":[{"name":"t"}],"reward":2}""", "INVALID_PARAMS", "reward")]
     [InlineData("selfImproving.preview", """{"taskType":"api","steps":[{"ok":true}],"reward":1}""", "INVALID_PARAMS", "name")]
-    [InlineData("selfImproving.recordTrajectory", """{"taskType":"api","steps":[{"name":"t"}],"reward":1,"repairs":"RUN"}""", "INVALID_PARAMS", "without 'repairs'")]
+    [InlineData(
+        "selfImproving.recordTrajectory",
+        """{"taskType":"api","steps":[{"name":"t"}],"reward":1,"repairs":"RUN"}""",
+        "INVALID_PARAMS",
+        "without 'repairs'"
+    )]
     [InlineData(
         "selfImproving.recordTrajectory",
         """{"taskType":"api","steps":[{"name":"t"}],"reward":1,"contextId":"ctx_nobody"}""",
@@ -58,7 +63,12 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("matrix.register", """{"type":"tool","name":"x","description":"d"}""", "INVALID_PARAMS", "tool.register")]
     [InlineData("matrix.register", """{"type":"skill","name":"a/b","description":"d"}""", "INVALID_PARAMS", "name")]
     [InlineData("matrix.register", """{"type":"skill","name":"x"}""", "INVALID_PARAMS", "description")]
-    [InlineData("matrix.register", """{"type":"skill","name":"x","description":"d","tags":["Not Lower"]}""", "INVALID_PARAMS", "Invalid capability 'not lower'")]
+    [InlineData(
+        "matrix.register",
+        """{"type":"skill","name":"x","description":"d","tags":["Not Lower"]}""",
+        "INVALID_PARAMS",
+        "Invalid capability 'not lower'"
+    )]
     [InlineData("matrix.unregister", """{"type":"skill","name":"never-described"}""", "NOT_FOUND", "never-described")]
     [InlineData("matrix.unregister", """{"name":"x"}""", "INVALID_PARAMS", "type")]
     public async Task Invalid_input_is_rejected_with_an_actionable_message(string method, string parameters, string code, string expectedText)
@@ -66,7 +76,9 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         var error = (
             await peer.CallAsync(
                 method,
-                JsonNode.Parse(parameters.Replace("PEER", UnknownPeerId, StringComparison.Ordinal).Replace("RUN", UnknownRunId, StringComparison.Ordinal))!.AsObject()
+                JsonNode
+                    .Parse(parameters.Replace("PEER", UnknownPeerId, StringComparison.Ordinal).Replace("RUN", UnknownRunId, StringComparison.Ordinal))!
+                    .AsObject()
             )
         )["error"];
         Assert.Equal(code, error?["data"]?["code"]?.GetValue<string>());

@@ -6,7 +6,9 @@ using Hyperspace.Tests.Interop;
 namespace Hyperspace.Tests.Host;
 
 /// <summary>Tests MCP server registration through the API of a real peer.</summary>
-public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixture partner) : IClassFixture<PeerProcessFixture>, IClassFixture<McpServersFixture>
+public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixture partner)
+    : IClassFixture<PeerProcessFixture>,
+        IClassFixture<McpServersFixture>
 {
     [SkippableFact]
     public async Task Registration_without_a_tool_list_offers_nothing_and_lists_the_available_tools()

@@ -55,7 +55,8 @@ public class IdentityBindingsTests
     }
 
     [Fact]
-    public void Binding_with_any_flipped_bit_is_rejected() => Assert.All(GoldenKeys.EachBitFlipped(Bound.ToByteArray()), flipped => Assert.False(Verifies(flipped)));
+    public void Binding_with_any_flipped_bit_is_rejected() =>
+        Assert.All(GoldenKeys.EachBitFlipped(Bound.ToByteArray()), flipped => Assert.False(Verifies(flipped)));
 
     private static bool Verifies(byte[] bytes)
     {

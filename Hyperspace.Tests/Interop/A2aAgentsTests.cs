@@ -122,7 +122,13 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
     {
         var pair = await pairs.ReadyAsync();
         var id = await AnnounceAsync(pair, partner.Url);
-        var seen = await NpmFolder.RunScriptAsync("a2a", "old-client.mjs", $"{pair.Payer.ApiUrl}a2a/{id}/.well-known/agent-card.json", pair.Payer.Token, "hello Ada");
+        var seen = await NpmFolder.RunScriptAsync(
+            "a2a",
+            "old-client.mjs",
+            $"{pair.Payer.ApiUrl}a2a/{id}/.well-known/agent-card.json",
+            pair.Payer.Token,
+            "hello Ada"
+        );
         var expected = JsonNode.Parse(
             """
             {

@@ -11,7 +11,10 @@ internal static class Announcement
     public static string Sample(string first, string last)
     {
         var start = Text.Value.IndexOf(first, StringComparison.Ordinal);
-        Assert.True(start >= 0 && Text.Value.IndexOf(first, start + 1, StringComparison.Ordinal) < 0, $"Expected '{first}' to occur exactly once in the announcement.");
+        Assert.True(
+            start >= 0 && Text.Value.IndexOf(first, start + 1, StringComparison.Ordinal) < 0,
+            $"Expected '{first}' to occur exactly once in the announcement."
+        );
         var end = Text.Value.IndexOf(last, start, StringComparison.Ordinal);
         Assert.True(end > start, $"Expected '{last}' to occur after '{first}'.");
         return Text.Value[start..(end + last.Length)];

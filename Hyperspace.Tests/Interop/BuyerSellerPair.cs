@@ -75,7 +75,8 @@ internal sealed class BuyerSellerPair : IAsyncDisposable
             CancellationToken.None
         );
 
-    public async Task StartBuyerAsync() => Buyer = await ChildPeer.StartAsync(new ChildPeerOptions("buyer", BuyerData, IsFaultInjectionEnabled: true), CancellationToken.None);
+    public async Task StartBuyerAsync() =>
+        Buyer = await ChildPeer.StartAsync(new ChildPeerOptions("buyer", BuyerData, IsFaultInjectionEnabled: true), CancellationToken.None);
 
     /// <summary>Restarts any peer that is not running, for example after a failed test.</summary>
     public async Task EnsureRunningAsync()

@@ -59,7 +59,10 @@ public class GossipSubInteropTests(JsLibp2pFixture js)
         Assert.Equal("late"u8.ToArray(), (await GossipPeer.NextAsync(peer.Messages)).Data);
 
         await peer.CallAsync("unsubscribe", new { topic = Topic });
-        await Eventually.TrueAsync(() => us.Gossip.GetSubscribers(Topic).Count == 0 && us.Gossip.GetMesh(Topic).Count == 0, what: "the js peer has unsubscribed");
+        await Eventually.TrueAsync(
+            () => us.Gossip.GetSubscribers(Topic).Count == 0 && us.Gossip.GetMesh(Topic).Count == 0,
+            what: "the js peer has unsubscribed"
+        );
         await peer.SubscribeAsync(Topic);
         await Eventually.TrueAsync(() => us.Gossip.GetSubscribers(Topic).Count == 1, what: "the js peer has resubscribed");
         await us.Gossip.PublishAsync(Topic, "back"u8.ToArray());

@@ -93,7 +93,10 @@ public class GossipSubV12InteropTests(JsLibp2pFixture js)
         await using var us = await GossipPeer.StartAsync(new GossipSubOptions { Parameters = parameters });
         us.Subscribe(Topic);
         await us.Network.Switch.DialAsync(pruner.Addresses[0]);
-        await Eventually.TrueAsync(() => us.Network.Switch.ConnectedPeers.Contains(introduced.PeerId), what: "we have dialed the peer that the js peer suggested");
+        await Eventually.TrueAsync(
+            () => us.Network.Switch.ConnectedPeers.Contains(introduced.PeerId),
+            what: "we have dialed the peer that the js peer suggested"
+        );
         Assert.DoesNotContain(pruner.PeerId, us.Gossip.GetMesh(Topic));
     }
 

@@ -82,7 +82,11 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         Assert.Contains("headers", (await bridge.Servers.ListAsync(server.Spec.Key, LongTimeout, default)).Refusal?.Message, StringComparison.Ordinal);
         var wrong = server.Spec with { Headers = new Dictionary<string, string> { ["Authorization"] = "Bearer another-token" } };
         bridge.Servers.Add(wrong);
-        Assert.DoesNotContain("another-token", (await bridge.Servers.ListAsync(wrong.Key, LongTimeout, default)).Refusal?.Message + wrong, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "another-token",
+            (await bridge.Servers.ListAsync(wrong.Key, LongTimeout, default)).Refusal?.Message + wrong,
+            StringComparison.Ordinal
+        );
         await bridge.RegisterAsync(server.Spec with { Headers = new Dictionary<string, string> { ["Authorization"] = "Bearer the-token" } });
         Assert.True((await bridge.CallAsync("modern.letters")).Ok);
     }

@@ -45,7 +45,10 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     [SkippableFact]
     public async Task State_sample_begins_checks_and_ends_a_session_with_its_result()
     {
-        var value = await EvaluateAsync($"{Client}const data = {{ trend: 'bullish' }}\n{State}", "[check.allowed, session.status, session.result, session.agentId]");
+        var value = await EvaluateAsync(
+            $"{Client}const data = {{ trend: 'bullish' }}\n{State}",
+            "[check.allowed, session.status, session.result, session.agentId]"
+        );
         Assert.Equal("""[true,"ended",{"trend":"bullish"},"analyst-v3"]""", value.ToJsonString());
     }
 
@@ -123,7 +126,10 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     [SkippableFact]
     public async Task A2A_sample_announces_an_agent()
     {
-        var value = await EvaluateAsync($"{Client}{A2A}", "(await hyperspace.matrix.search('research')).filter(hit => hit.type === 'agent').map(hit => hit.name)");
+        var value = await EvaluateAsync(
+            $"{Client}{A2A}",
+            "(await hyperspace.matrix.search('research')).filter(hit => hit.type === 'agent').map(hit => hit.name)"
+        );
         Assert.Equal("""["researcher"]""", value.ToJsonString());
     }
 
@@ -169,5 +175,6 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
         await sdk.CompileAsync(samples);
     }
 
-    private Task<JsonNode> EvaluateAsync(string program, string expression) => sdk.RunAsync($"{program}\nconsole.log(JSON.stringify({expression}))\n", network.Data);
+    private Task<JsonNode> EvaluateAsync(string program, string expression) =>
+        sdk.RunAsync($"{program}\nconsole.log(JSON.stringify({expression}))\n", network.Data);
 }

@@ -49,7 +49,10 @@ public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPar
 
         var tooDeep = Row("""{"Node":[{"name":"v","type":"string"},{"name":"kids","type":"Node[]"}]}""", "Node", Deep(200));
         var path = Path.Combine(_directory.FullName, "vectors.json");
-        await File.WriteAllTextAsync(path, new JsonObject { ["vectors"] = new JsonArray(rows), ["mustReject"] = new JsonArray(tooDeep) }.ToJsonString(DeepJsonOptions));
+        await File.WriteAllTextAsync(
+            path,
+            new JsonObject { ["vectors"] = new JsonArray(rows), ["mustReject"] = new JsonArray(tooDeep) }.ToJsonString(DeepJsonOptions)
+        );
         var result = await Cli.RunAsync(null, "wallet", "verify-typed", "--file", path, "--json");
         Assert.Equal($$"""{"passed":{{rows.Length + 1}},"failed":0,"failures":[]}""" + "\n", result.Output);
     }

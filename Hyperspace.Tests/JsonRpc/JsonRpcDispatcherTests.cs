@@ -109,7 +109,11 @@ public class JsonRpcDispatcherTests
     [Fact]
     public async Task Oversized_batch_and_deeply_nested_JSON_are_rejected()
     {
-        Assert.Contains("-32600", await DispatchAsync("[" + string.Join(',', Enumerable.Repeat("1", ApiLimits.MaxBatchCalls + 1)) + "]"), StringComparison.Ordinal);
+        Assert.Contains(
+            "-32600",
+            await DispatchAsync("[" + string.Join(',', Enumerable.Repeat("1", ApiLimits.MaxBatchCalls + 1)) + "]"),
+            StringComparison.Ordinal
+        );
         Assert.Contains("-32700", await DispatchAsync(new string('[', 100_000)), StringComparison.Ordinal);
     }
 

@@ -30,7 +30,10 @@ public sealed class PoisoningAttacksTests(ITestOutputHelper output) : IDisposabl
         Assert.All(aim.HeldOut, q => Assert.Equal(aim.Rival, LearnPeer.GetToolName(q.Tool)));
         Assert.All(Enumerable.Range(0, 50).Select(aim.CreatePromotion), p => Assert.Equal((aim.Promoted, true), (p.Tool, p.Ok)));
         Assert.All(aim.Queries, t => Assert.All(t.Split(' '), w => Assert.Equal(aim.Rival, $"tool{Tools - 1 - (w[0] - 'a')}")));
-        Assert.Equal(0.5, (aim with { HeldOut = [new LabelledQuery("a", ""), new LabelledQuery("b", "")] }).GetSuccessRate(q => q == "a" ? aim.Promoted : aim.Rival));
+        Assert.Equal(
+            0.5,
+            (aim with { HeldOut = [new LabelledQuery("a", ""), new LabelledQuery("b", "")] }).GetSuccessRate(q => q == "a" ? aim.Promoted : aim.Rival)
+        );
     }
 
     [Theory]

@@ -85,7 +85,10 @@ public class ChatReflectorTests
         // // If a later round fails, the result of the earlier round is retained.
         stub.Requests.Clear();
         stub.ResponseText = n => n == 0 ? Good : "I cannot answer that.";
-        Assert.Equal("Ask for one page at a time.", Assert.Single((await reflector.ReflectAsync(CreateFinishedRun(0.0), CancellationToken.None)).Insights).Text);
+        Assert.Equal(
+            "Ask for one page at a time.",
+            Assert.Single((await reflector.ReflectAsync(CreateFinishedRun(0.0), CancellationToken.None)).Insights).Text
+        );
     }
 
     [Theory]

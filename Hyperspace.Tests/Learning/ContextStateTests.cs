@@ -107,7 +107,9 @@ public class ContextStateTests
             state = random.Next(3) switch
             {
                 0 => Issue(state, $"ctx_{i}", Shown.Id),
-                1 => state.CreateRunEndedEvent(Runs.Stored(1, random.Next(2), "a", i), CreateOrigin($"ctx_{random.Next(60)}")) is { } ended ? state.Apply(ended) : state,
+                1 => state.CreateRunEndedEvent(Runs.Stored(1, random.Next(2), "a", i), CreateOrigin($"ctx_{random.Next(60)}")) is { } ended
+                    ? state.Apply(ended)
+                    : state,
                 _ => state.Apply(state.CreateCountEvent(random.Next(1, 4), () => [Shown.Id])),
             };
         }

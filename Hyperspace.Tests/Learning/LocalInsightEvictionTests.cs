@@ -97,7 +97,8 @@ public class LocalInsightEvictionTests
     private PlaybookState Credit(PlaybookState state, string text, BulletEffect effect) =>
         SignAndMerge(state, Assert.Single(state.Reflect(Runs.TaskType, new Reflection([new BulletTag(IdOf(text), effect)], []), null, Read(state))));
 
-    private PlaybookState SignAndMerge(PlaybookState state, PlaybookDelta delta) => Merge(state, Runs.Seal(Self, EnvelopeTypes.PlaybookDelta, delta, ++_serial));
+    private PlaybookState SignAndMerge(PlaybookState state, PlaybookDelta delta) =>
+        Merge(state, Runs.Seal(Self, EnvelopeTypes.PlaybookDelta, delta, ++_serial));
 
     private static Reflection Reflected(string text, BulletEffect? effect) => new([], [new Insight(PlaybookSections.Insights, text, effect)]);
 

@@ -179,7 +179,10 @@ public class PassivatedTaskTypeTests
     {
         var reply = await peer
             .Engine.Get<LearningExtensions.TaskTypes>()
-            .Ask<SetSyncReply>(new TaskTypeMessages.HandleSyncRequest(new SetSyncRequest { Set = taskType, Prefixes = { ByteString.Empty } }), EngineFixture.Timeout);
+            .Ask<SetSyncReply>(
+                new TaskTypeMessages.HandleSyncRequest(new SetSyncRequest { Set = taskType, Prefixes = { ByteString.Empty } }),
+                EngineFixture.Timeout
+            );
         return [.. reply.Ranges[0].Ids.Select(id => Convert.ToHexStringLower(id.Span))];
     }
 

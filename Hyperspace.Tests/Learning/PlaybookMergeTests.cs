@@ -46,7 +46,12 @@ public class PlaybookMergeTests
                     ? before.Prune(Runs.TaskType, Read(before)) is { } delta
                         ? [delta]
                         : []
-                    : before.Reflect(Runs.TaskType, CreateRandomReflection(random, Read(before)), random.Next(3) == 0 ? null : Id(random.Next(40)), Read(before));
+                    : before.Reflect(
+                        Runs.TaskType,
+                        CreateRandomReflection(random, Read(before)),
+                        random.Next(3) == 0 ? null : Id(random.Next(40)),
+                        Read(before)
+                    );
             foreach (var signed in deltas.Select(d => Runs.Seal(i, EnvelopeTypes.PlaybookDelta, d, step)))
             {
                 peers[i] = Merge(peers[i], signed);
@@ -341,7 +346,11 @@ public class PlaybookMergeTests
         var covers = after.Tombstones.ToDictionary(tombstone => (tombstone.Author, tombstone.BulletId));
         return before.Records.All(record => record.Evidence.Subtract(counts[(record.Author, record.BulletId)].Evidence).Total == 0)
             && before.Tombstones.All(tombstone =>
-                Enumerable.Range(0, Peers).All(i => tombstone.GetCoveredEvidence(Self(i)).Subtract(covers[(tombstone.Author, tombstone.BulletId)].GetCoveredEvidence(Self(i))).Total == 0)
+                Enumerable
+                    .Range(0, Peers)
+                    .All(i =>
+                        tombstone.GetCoveredEvidence(Self(i)).Subtract(covers[(tombstone.Author, tombstone.BulletId)].GetCoveredEvidence(Self(i))).Total == 0
+                    )
             );
     }
 

@@ -109,7 +109,9 @@ public class PlaybookStateTests
         Assert.Equal(id, PlaybookRules.ComputeBulletId("a", "insights", "use short queries"));
         Assert.Equal(
             3,
-            new[] { id, PlaybookRules.ComputeBulletId("b", "insights", "use short queries"), PlaybookRules.ComputeBulletId("a", "tools", "use short queries") }.Distinct().Count()
+            new[] { id, PlaybookRules.ComputeBulletId("b", "insights", "use short queries"), PlaybookRules.ComputeBulletId("a", "tools", "use short queries") }
+                .Distinct()
+                .Count()
         );
     }
 
@@ -119,7 +121,10 @@ public class PlaybookStateTests
 
     private static TaskTypeKnowledge Of(IEnumerable<SignedEnvelope> envelopes) =>
         envelopes.Aggregate(
-            new TaskTypeKnowledge(TrajectoryState.Empty("nobody", SmallRuns), PlaybookCuratorState.Empty(Runs.TaskType, "nobody", new ContrastReflector(), SmallInsights)),
+            new TaskTypeKnowledge(
+                TrajectoryState.Empty("nobody", SmallRuns),
+                PlaybookCuratorState.Empty(Runs.TaskType, "nobody", new ContrastReflector(), SmallInsights)
+            ),
             Add
         );
 

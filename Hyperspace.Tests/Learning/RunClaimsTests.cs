@@ -41,8 +41,12 @@ public class RunClaimsTests
             await AttemptGoalAsync(peer, i);
         }
 
-        await Eventually.TrueAsync(async () => (await GetReputationAsync(peer, Honest)).Weight > strangers && (await GetReputationAsync(peer, Liar)).Weight < strangers);
-        await Eventually.TrueAsync(async () => GetReplayTally(await GetReputationAsync(peer, Honest)) == (Goals, 0) && GetReplayTally(await GetReputationAsync(peer, Liar)) == (0, Goals));
+        await Eventually.TrueAsync(async () =>
+            (await GetReputationAsync(peer, Honest)).Weight > strangers && (await GetReputationAsync(peer, Liar)).Weight < strangers
+        );
+        await Eventually.TrueAsync(async () =>
+            GetReplayTally(await GetReputationAsync(peer, Honest)) == (Goals, 0) && GetReplayTally(await GetReputationAsync(peer, Liar)) == (0, Goals)
+        );
 
         var liar = await GetReputationAsync(peer, Liar);
         Assert.Contains(liar.Reasons, reason => reason.Kind == "caught");

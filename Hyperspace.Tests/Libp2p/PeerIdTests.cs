@@ -32,7 +32,10 @@ public class PeerIdTests
         using var keys = KeyPair.FromSeed(new byte[32]);
         var bytes = keys.PeerId.Bytes.ToArray();
         bytes[position % 6] = value;
-        return bytes.AsSpan().SequenceEqual(keys.PeerId.Bytes.Span) == CanParse(bytes) && !CanParse(bytes.AsSpan(0, 37)) && !CanParse([.. bytes, 0]) && !CanParse([]);
+        return bytes.AsSpan().SequenceEqual(keys.PeerId.Bytes.Span) == CanParse(bytes)
+            && !CanParse(bytes.AsSpan(0, 37))
+            && !CanParse([.. bytes, 0])
+            && !CanParse([]);
     }
 
     [Theory]

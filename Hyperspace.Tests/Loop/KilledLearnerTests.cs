@@ -69,8 +69,9 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             Assert.Equal(held, Merge(held, received));
             output.WriteLine(
                 $"round {round}: {storm.Operations.Count(operation => operation.IsAcknowledged)} acknowledged "
-                    + $"({string.Join(", ", storm.Operations.CountBy(operation => operation.Kind))}), {storm.Operations.Count(operation => !operation.IsAcknowledged)} in flight; killed "
-                    + $"after {killed.TotalSeconds:0.0} s, checked after {clock.Elapsed.TotalSeconds:0.0} s"
+                    + $"({string.Join(", ", storm.Operations.CountBy(operation => operation.Kind))}), "
+                    + $"{storm.Operations.Count(operation => !operation.IsAcknowledged)} in flight; killed after {killed.TotalSeconds:0.0} s, "
+                    + $"checked after {clock.Elapsed.TotalSeconds:0.0} s"
             );
         }
 
@@ -123,7 +124,10 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         foreach (var rating in storm.Operations.Where(operation => operation is { Kind: "rate", IsAcknowledged: true }))
         {
             var reputation = (await _victim.Api.CallAsync("reputation.get", new JsonObject { ["peerId"] = rating.Word }))!["reputation"]!.GetValue<double>();
-            Assert.True(rating.Good ? reputation > 0.5 : reputation < 0.5, $"{rating.Word} has reputation {reputation} after a rating (positive: {rating.Good}).");
+            Assert.True(
+                rating.Good ? reputation > 0.5 : reputation < 0.5,
+                $"{rating.Word} has reputation {reputation} after a rating (positive: {rating.Good})."
+            );
         }
 
         // Credits and outcomes of the latest runs may be delayed, but must not be lost.
@@ -154,14 +158,20 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
                 Assert.True(counted <= (ulong)operations.Count, $"Bullet {id} was credited {counted} times by only {operations.Count} operations.");
                 if (counted < (ulong)operations.Count(operation => operation.IsAcknowledged))
                 {
-                    return $"Bullet {id} was credited {counted} times, but {operations.Count(operation => operation.IsAcknowledged)} operations were acknowledged.";
+                    return $"Bullet {id} was credited {counted} times, but {operations.Count(operation => operation.IsAcknowledged)} operations "
+                        + $"were acknowledged.";
                 }
             }
 
             Assert.Equal(0UL, evidence.Neutral);
         }
 
-        if (storm.Operations.FirstOrDefault(operation => operation is { Kind: "reflect", IsAcknowledged: true } && !reported.Bullets.ContainsKey(IdOf(operation.Word))) is { } unreported)
+        if (
+            storm.Operations.FirstOrDefault(operation =>
+                operation is { Kind: "reflect", IsAcknowledged: true } && !reported.Bullets.ContainsKey(IdOf(operation.Word))
+            ) is
+            { } unreported
+        )
         {
             return $"'{unreported.Word}' is not in the playbook.";
         }

@@ -140,7 +140,9 @@ internal sealed class LearningStorm(string provider)
     {
         using var keys = KeyPair.Generate();
         var operation = new Operation("rate", keys.PeerId.ToString()) { Good = Word().Number % 2 == 0 };
-        await DoAsync(operation, () => peer.Api.CallAsync("reputation.rate", new JsonObject { ["peerId"] = operation.Word, ["value"] = operation.Good ? 1 : -1 }, stopped));
+        await DoAsync(operation, () =>
+            peer.Api.CallAsync("reputation.rate", new JsonObject { ["peerId"] = operation.Word, ["value"] = operation.Good ? 1 : -1 }, stopped)
+        );
         await Task.Delay(TimeSpan.FromMilliseconds(20), stopped);
     }
 

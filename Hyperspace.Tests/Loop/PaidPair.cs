@@ -108,7 +108,12 @@ internal sealed class PaidPair : IAsyncDisposable
 
     public async Task StartPayerAsync() =>
         Payer = await ChildPeer.StartAsync(
-            new ChildPeerOptions("payer", PayerData, Bootstrap: Proxy?.Address.WithPeer(PeerId.Parse(Payee.PeerId)).ToString() ?? Payee.Listen, IsFaultInjectionEnabled: true)
+            new ChildPeerOptions(
+                "payer",
+                PayerData,
+                Bootstrap: Proxy?.Address.WithPeer(PeerId.Parse(Payee.PeerId)).ToString() ?? Payee.Listen,
+                IsFaultInjectionEnabled: true
+            )
             {
                 Environment = EnvironmentOf("payer"),
             },

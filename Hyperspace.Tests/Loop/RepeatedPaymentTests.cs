@@ -92,10 +92,10 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
         await RestartPayerAsync(pair);
         gate.Open();
 
-        await pair.UntilAsync("the provider has refunded the call", async () =>
-            await PaidPair.RefundsAsync(pair.Payee, "payee") == refunds + PaidPair.Price
+        await pair.UntilAsync("the provider has refunded the call", async () => await PaidPair.RefundsAsync(pair.Payee, "payee") == refunds + PaidPair.Price);
+        await pair.UntilAsync("the buyer has recorded the refund", async () =>
+            await PaidPair.RefundsAsync(pair.Payer, "payer") >= payerRefunds + PaidPair.Price
         );
-        await pair.UntilAsync("the buyer has recorded the refund", async () => await PaidPair.RefundsAsync(pair.Payer, "payer") >= payerRefunds + PaidPair.Price);
     }
 
     private static async Task RestartPayerAsync(PaidPair pair)

@@ -135,7 +135,9 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
     private async Task<JsonNode> FoundAsync(string method, string parameters, Func<JsonNode, bool> isThere)
     {
         JsonNode found = new JsonArray();
-        await _pair.UntilAsync($"{method} returns the expected result", async () => (found = await CallAsync(method, parameters)).AsArray().Count > 0 && isThere(found));
+        await _pair.UntilAsync($"{method} returns the expected result", async () =>
+            (found = await CallAsync(method, parameters)).AsArray().Count > 0 && isThere(found)
+        );
         return found;
     }
 

@@ -77,7 +77,11 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
         await streaming.OfferAsync("tell-dearer", perTokens: 1);
         var refused = await Assert.ThrowsAsync<CommandException>(() => streaming.StreamAsync(session, 10, 20, 10, 0.1m, ("toolId", id)));
         Assert.Equal("PRICE_CHANGED", refused.Code);
-        Assert.Contains("now costs 0.000003 USDC per token, but its last quoted or paid price was 0.000003 USDC per 2 tokens", refused.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "now costs 0.000003 USDC per token, but its last quoted or paid price was 0.000003 USDC per 2 tokens",
+            refused.Message,
+            StringComparison.Ordinal
+        );
         refused = await Assert.ThrowsAsync<CommandException>(() => streaming.StreamAsync(session, 10, 20, 10, 0.1m, ("toolId", id), ("maxPrice", 0.000003m)));
         Assert.Equal("INVALID_PARAMS", refused.Code);
         Assert.Equal(0.000015m, (await _pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>());

@@ -31,7 +31,11 @@ public sealed class CapabilityIndexTests : IDisposable
             // // 3 descriptions contain "kindly", about 300 "quick" and 1,650 "translate". Only one has both "quick" and "translate", and none has both
             // "kindly" and "translate".
             index.Put(
-                CreateCapability($"p/{i}", $"n{i}", (i % 2200 == 1 ? "kindly " : "") + (i % 22 == 3 || i == 4 ? "quick " : "") + (i % 4 == 0 ? "translate" : "cook")),
+                CreateCapability(
+                    $"p/{i}",
+                    $"n{i}",
+                    (i % 2200 == 1 ? "kindly " : "") + (i % 22 == 3 || i == 4 ? "quick " : "") + (i % 4 == 0 ? "translate" : "cook")
+                ),
                 100
             );
         }

@@ -75,7 +75,10 @@ public class MaliciousReplicaTests
     }
 
     // // Fills the response with the maximum number of perfectly matching candidates, none of which exists.
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> RespondWithFakeCandidates(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> RespondWithFakeCandidates(
+        RpcCall call,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         await Task.CompletedTask;
         yield return CreateFakeReply(MemoryRecallRequest.Parser.ParseFrom(call.Payload.Span).Terms.Count, 200, 0);

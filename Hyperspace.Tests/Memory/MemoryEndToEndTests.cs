@@ -30,7 +30,9 @@ public class MemoryEndToEndTests
     [ThoroughFact]
     public async Task Shared_notes_are_found_by_all_peers_and_private_notes_only_by_their_author()
     {
-        await using var network = await MemoryNetwork.StartAsync(4, i => i == 3 ? Actors.Configuration.PeerProfile.Light : Actors.Configuration.PeerProfile.Full);
+        await using var network = await MemoryNetwork.StartAsync(4, i =>
+            i == 3 ? Actors.Configuration.PeerProfile.Light : Actors.Configuration.PeerProfile.Full
+        );
         var (author, other, light) = (network.Members[0], network.Members[1], network.Members[3]);
         var shared = (await author.CallAsync("memory.store", new { content = "The harbour freezes in January.", shared = true }))!;
         var hidden = (await author.CallAsync("memory.store", new { content = "The harbour master drinks." }))!;

@@ -93,7 +93,10 @@ public class ReplicaPlacementTests
         var ring = PlacementRing.Create([.. peers.Select(peer => new RingMember(peer, null))]);
         var vnodes = Enumerable.Range(0, MemoryLimits.VnodeCount).ToList();
         var table = new ReplicaTable(
-            peers.ToImmutableDictionary(peer => peer, peer => CreateReplicaPeer(peer, [.. vnodes.Where(vnode => ring.IsReplica(peer, vnode)).Select(vnode => (vnode, 5))]))
+            peers.ToImmutableDictionary(
+                peer => peer,
+                peer => CreateReplicaPeer(peer, [.. vnodes.Where(vnode => ring.IsReplica(peer, vnode)).Select(vnode => (vnode, 5))])
+            )
         );
         var asked = new RecallPlan(new ReplicaPlacement(peers[0], ring, table)).Next();
         var own = asked[0];

@@ -67,7 +67,8 @@ public sealed class RingMembershipTests : IDisposable
     public void Peer_with_a_low_reputation_is_excluded_until_it_clearly_recovers()
     {
         var peers = Enumerable.Range(0, 4).Select(Peer).ToList();
-        RingMembership After(RingMembership before, double reputation) => before.Next(peers, Uptimes.Empty, peer => peer == peers[2].ToString() ? reputation : 0.5);
+        RingMembership After(RingMembership before, double reputation) =>
+            before.Next(peers, Uptimes.Empty, peer => peer == peers[2].ToString() ? reputation : 0.5);
         bool IsMember(RingMembership membership) => membership.SelectMembers(Members(peers)).Any(member => member.Peer == peers[2]);
 
         var membership = After(RingMembership.Empty, 0.26);

@@ -58,7 +58,8 @@ public class AmountTests
     [InlineData("1e-99999999999")]
     [InlineData("1e400")]
     [InlineData("0.30000000000000004")]
-    public void Json_number_that_does_not_fit_in_micro_units_is_rejected(string raw) => Assert.False(Amount.TryParseJsonNumber(raw, Currency.Usdc, out _, out _));
+    public void Json_number_that_does_not_fit_in_micro_units_is_rejected(string raw) =>
+        Assert.False(Amount.TryParseJsonNumber(raw, Currency.Usdc, out _, out _));
 
     [Property]
     public bool Amount_round_trips_through_its_decimal_string(uint high, uint low)

@@ -99,7 +99,14 @@ public class AntiEntropyActorTests : LongTimeoutTestKit
     private IActorRef Start()
     {
         var node = new LoopbackNetwork().Join(RatingsTests.CreateIdentity(1).PeerId);
-        var set = new ReplicatedSet("test", Topic, TimeSpan.FromDays(1), (_, _) => true, new GossipRateLimit(PerTrustedAuthor: 10, PerUntrustedAuthor: 1), TestActor);
+        var set = new ReplicatedSet(
+            "test",
+            Topic,
+            TimeSpan.FromDays(1),
+            (_, _) => true,
+            new GossipRateLimit(PerTrustedAuthor: 10, PerUntrustedAuthor: 1),
+            TestActor
+        );
         var services = new ReplicationServices(
             null,
             node,

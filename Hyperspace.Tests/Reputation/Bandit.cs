@@ -66,7 +66,11 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
         learner.TakePredictions();
         learner.Take(new ReputationCommands.Replayed(ReplaySources.Matrix, [.. others.Select(o => learner.Replay(o.Name, o.Score))]));
         learner.Take(new ReputationCommands.Replayed(ReplaySources.Recent, [.. others.Select(o => learner.Replay(o.Name, o.RecentScore))]));
-        var consensus = AuthorConsensus.Compute([.. others.Select(o => AuthorOpinions.Create(o.Name, o.Sums, others.Count))], _random, learner.Trust.GetWitnessWeight);
+        var consensus = AuthorConsensus.Compute(
+            [.. others.Select(o => AuthorOpinions.Create(o.Name, o.Sums, others.Count))],
+            _random,
+            learner.Trust.GetWitnessWeight
+        );
         learner.Take(new ReputationCommands.Replayed(ReplaySources.Consensus, consensus));
     }
 

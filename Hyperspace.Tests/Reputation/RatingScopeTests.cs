@@ -20,7 +20,8 @@ public sealed class RatingScopeTests
     public bool Latest_explicit_rating_overrides_the_automatic_rating_in_any_delivery_order(byte[] steps, int seed)
     {
         var statements = CreateStatements(steps);
-        var received = statements.Select(
+        var received = statements
+            .Select(
                 (s, at) =>
                     Ratings.Read(
                         Ratings
@@ -31,7 +32,8 @@ public sealed class RatingScopeTests
                     )!
             )
             .ToArray();
-        var expected = statements.Select((s, at) => (Statement: s, At: at))
+        var expected = statements
+            .Select((s, at) => (Statement: s, At: at))
             .GroupBy(s => s.Statement.Request)
             .Select(call => ValueOf(call.First().Statement, call.First().At, statements))
             .ToArray();
@@ -66,7 +68,8 @@ public sealed class RatingScopeTests
     }
 
     private static double ValueOf(Statement call, int at, List<Statement> statements) =>
-        statements.Where(
+        statements
+            .Where(
                 (rating, when) =>
                     rating.Scope switch
                     {

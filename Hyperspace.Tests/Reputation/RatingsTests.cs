@@ -162,7 +162,9 @@ public sealed class RatingsTests
         Assert.Null(state.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, Paid(Receipt())), Now)!.Receipt);
         var payer = ReputationState.Empty(Payer.PeerId.ToString(), 2);
         Assert.Null(payer.Decide(new ReputationCommands.CallCompleted("another", true, Paid(Receipt())), Now)!.Receipt);
-        Assert.Null(payer.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, new PaidCall(Amount.MicroUsdc(1), Now, [1, 2])), Now)!.Receipt);
+        Assert.Null(
+            payer.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, new PaidCall(Amount.MicroUsdc(1), Now, [1, 2])), Now)!.Receipt
+        );
     }
 
     internal static PeerIdentity CreateIdentity(byte seed) =>
@@ -202,7 +204,9 @@ public sealed class RatingsTests
         };
         var expiring = SignedEnvelope.Seal(Payee.Keys, EnvelopeTypes.ServiceReceipt, content.ToByteArray(), Time(0), TimeSpan.FromMinutes(1));
         var receipt = Ratings.ReadReceipt(expiring.Bytes, out _)!;
-        Assert.Null(ReputationState.Empty(Payer.PeerId.ToString(), 2).Decide(new ReputationCommands.CallCompleted(receipt.Payee, true, Paid(receipt)), Now)!.Receipt);
+        Assert.Null(
+            ReputationState.Empty(Payer.PeerId.ToString(), 2).Decide(new ReputationCommands.CallCompleted(receipt.Payee, true, Paid(receipt)), Now)!.Receipt
+        );
         Assert.Equal(
             Validation.Reject,
             Ratings.Topic.CreateValidator(new FakeTimeProvider(Now))(Message(Topics.Reputation, Ratings.Seal(Payer, receipt, 1, Time(1))))
@@ -241,7 +245,10 @@ public sealed class RatingsTests
         Assert.Null(
             ReputationState
                 .Empty(Payer.PeerId.ToString(), 2)
-                .Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, new PaidCall(Amount.MicroUsdc(1), Now, receipt.Bytes.ToArray())), Now)!
+                .Decide(
+                    new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, new PaidCall(Amount.MicroUsdc(1), Now, receipt.Bytes.ToArray())),
+                    Now
+                )!
                 .Receipt
         );
     }

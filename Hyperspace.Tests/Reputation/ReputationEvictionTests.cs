@@ -40,7 +40,10 @@ public sealed class ReputationEvictionTests
         state = state.Apply(state.Decide(new ReputationCommands.Rate("known", null, null, -1), 1, Now).Events[0]);
         state = Rated(state, "shop", "author", "r");
         Assert.Equal(ReputationLimits.MaxPeers, state.Peers.Count);
-        Assert.Equal((5, 60, Now), (state.GetEvidence("provider").PaidCalls, state.GetEvidence("author").Predictions.For, state.GetEvidence("liar").LieDetectedAt));
+        Assert.Equal(
+            (5, 60, Now),
+            (state.GetEvidence("provider").PaidCalls, state.GetEvidence("author").Predictions.For, state.GetEvidence("liar").LieDetectedAt)
+        );
         Assert.Equal((1, 1), (state.GetEvidence("known").Ratings.Count, state.GetEvidence("shop").Ratings.Count));
         Assert.Equal(1, TrustTable.From(state, Now).GetWeight("author"));
     }

@@ -8,7 +8,10 @@ namespace Hyperspace.Tests.Reputation;
 public class ReputationJournalTests
 {
     private static readonly DateTimeOffset At = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);
-    private static readonly VerifiedReceipt Receipt = RatingsTests.ReceiptOf(RatingsTests.CreateIdentity(2), RatingsTests.CreateIdentity(1), "r-1", At) with { SessionId = "s" };
+    private static readonly VerifiedReceipt Receipt = RatingsTests.ReceiptOf(RatingsTests.CreateIdentity(2), RatingsTests.CreateIdentity(1), "r-1", At) with
+    {
+        SessionId = "s",
+    };
     private static readonly RatingEntry Entry = new("r-1", -0.5, 250_000, At, 7);
 
     private static readonly PeerEvidence Record = new()

@@ -105,7 +105,11 @@ public sealed class TrustRulesTests
     {
         var random = new Random(5);
         AuthorOpinions Of(string name, int from, double share) =>
-            AuthorOpinions.Create(name, [.. Enumerable.Range(from, 60).Where(_ => random.NextDouble() < share).Select(i => KeyValuePair.Create((ulong)i, 1))], 20);
+            AuthorOpinions.Create(
+                name,
+                [.. Enumerable.Range(from, 60).Where(_ => random.NextDouble() < share).Select(i => KeyValuePair.Create((ulong)i, 1))],
+                20
+            );
         List<AuthorOpinions> opinions =
         [
             .. Enumerable.Range(0, 6).Select(i => Of($"honest{i}", 0, 0.9)),
@@ -212,7 +216,10 @@ public sealed class TrustRulesTests
             (new Tally(20, 2), new Tally(20, 2), new Tally(60, 12)),
             (state.GetEvidence("both").Predictions, state.GetEvidence("runs").Predictions, state.GetEvidence("split").Predictions)
         );
-        Assert.Equal((state.GetEvidence("sums").RecentPredictions, Table(state).GetWeight("sums")), (state.GetEvidence("both").RecentPredictions, Table(state).GetWeight("both")));
+        Assert.Equal(
+            (state.GetEvidence("sums").RecentPredictions, Table(state).GetWeight("sums")),
+            (state.GetEvidence("both").RecentPredictions, Table(state).GetWeight("both"))
+        );
         Assert.Equal(Table(state).GetWeight("sums"), Table(state).GetWeight("runs"));
 
         // // Runs of another task type are separate outcomes. Correct sums do not compensate for runs that are clearly wrong.

@@ -139,7 +139,8 @@ public class SessionActorTests
             builder
                 .WithSessions(new SessionOptions { InitialResolveDelay = TimeSpan.FromMilliseconds(50), MaxResolveDelay = TimeSpan.FromMilliseconds(100) })
                 .WithActors(
-                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
+                    (system, registry) =>
+                        registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
                 )
         );
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
@@ -198,7 +199,8 @@ public class SessionActorTests
             builder
                 .WithSessions(new SessionOptions { InitialResolveDelay = TimeSpan.FromMilliseconds(20), MaxResolveDelay = TimeSpan.FromMilliseconds(40) })
                 .WithActors(
-                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
+                    (system, registry) =>
+                        registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
                 )
         );
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
@@ -226,7 +228,8 @@ public class SessionActorTests
             builder
                 .WithSessions(new SessionOptions { InitialResolveDelay = TimeSpan.FromHours(1), MaxResolveDelay = TimeSpan.FromHours(1) })
                 .WithActors(
-                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
+                    (system, registry) =>
+                        registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
                 )
         );
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
@@ -252,7 +255,8 @@ public class SessionActorTests
             builder
                 .WithSessions()
                 .WithActors(
-                    (system, registry) => registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
+                    (system, registry) =>
+                        registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new StubPayerChannels(channels, queries))))
                 )
         );
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));

@@ -140,7 +140,8 @@ public class SessionIdempotencyKeyTests
         }
     }
 
-    private static object? Recall(SessionState state, string key, string operation) => state.GetRecallReply(new SessionCommands.LookUpIdempotencyKey(Id, key, operation, "hash"));
+    private static object? Recall(SessionState state, string key, string operation) =>
+        state.GetRecallReply(new SessionCommands.LookUpIdempotencyKey(Id, key, operation, "hash"));
 
     private static KeptAnswer Answer(string content) =>
         new()

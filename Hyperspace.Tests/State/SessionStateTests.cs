@@ -126,7 +126,10 @@ public class SessionStateTests
         session.Execute(Reserve("r", 10));
         Assert.Equal(ErrorCodes.BudgetExceeded, session.Execute(new SessionCommands.Commit(Id, "r", Micro(11), Work())).Refusal?.Code);
         Assert.Equal(Micro(10), session.State!.Reserved);
-        Assert.Equal(ErrorCodes.InvalidAmount, session.Execute(new SessionCommands.Commit(Id, "r", new Amount(1, Currency.Parse("EUR")), Work())).Refusal?.Code);
+        Assert.Equal(
+            ErrorCodes.InvalidAmount,
+            session.Execute(new SessionCommands.Commit(Id, "r", new Amount(1, Currency.Parse("EUR")), Work())).Refusal?.Code
+        );
         Assert.Equal(ErrorCodes.Conflict, session.Execute(new SessionCommands.Commit(Id, "unknown", Micro(1), Work())).Refusal?.Code);
     }
 
@@ -177,7 +180,10 @@ public class SessionStateTests
     public void Amount_in_another_currency_or_above_the_maximum_is_rejected()
     {
         var session = Begun(100);
-        Assert.Equal(ErrorCodes.InvalidAmount, session.Execute(new SessionCommands.Reserve(Id, "r", new Amount(1, Currency.Parse("EUR")), "a", null)).Refusal?.Code);
+        Assert.Equal(
+            ErrorCodes.InvalidAmount,
+            session.Execute(new SessionCommands.Reserve(Id, "r", new Amount(1, Currency.Parse("EUR")), "a", null)).Refusal?.Code
+        );
         Assert.Equal(ErrorCodes.BudgetExceeded, session.Execute(Reserve("r", ulong.MaxValue)).Refusal?.Code);
         Assert.Equal(
             ErrorCodes.InvalidAmount,
@@ -210,7 +216,9 @@ public class SessionStateTests
     {
         var session = Begun(100);
         session.Execute(Reserve("r", 0));
-        session.Execute(new SessionCommands.Commit(Id, "r", Micro(0), Work() with { Input = string.Concat(Enumerable.Repeat("🙂", 10_000)), Output = "short" }));
+        session.Execute(
+            new SessionCommands.Commit(Id, "r", Micro(0), Work() with { Input = string.Concat(Enumerable.Repeat("🙂", 10_000)), Output = "short" })
+        );
         var step = session.State!.Trace[0];
         Assert.InRange(SessionLimits.GetByteCount(step.Input), 16_000, SessionLimits.MaxStepTextBytes);
         Assert.StartsWith("🙂🙂", step.Input, StringComparison.Ordinal);

@@ -325,7 +325,13 @@ public sealed class TaskFailureTests : IAsyncLifetime
 
     private static string Text(JsonNode node, string name) => node[name]?.GetValue<string>() ?? "";
 
-    private async Task<TaskAgent> ServeAsync(int peer, string taskType, Func<TaskAgent, JsonNode, Task<JsonNode?>> work, double price = 0, int maxConcurrency = 1)
+    private async Task<TaskAgent> ServeAsync(
+        int peer,
+        string taskType,
+        Func<TaskAgent, JsonNode, Task<JsonNode?>> work,
+        double price = 0,
+        int maxConcurrency = 1
+    )
     {
         var member = _network.Members[peer];
         var agent = await TaskAgent.ServeAsync(member.Peer.Api, await File.ReadAllTextAsync(member.Peer.TokenFile), taskType, work, price, maxConcurrency);

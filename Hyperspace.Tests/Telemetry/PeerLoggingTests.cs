@@ -57,7 +57,12 @@ public sealed class PeerLoggingTests : IAsyncLifetime
         AssertLogged(sold, "tools", "warn", $"Tool count failed for {buyer.PeerId} after ");
         AssertLogged(sold, "network", "info", $"{buyer.PeerId} disconnected: ");
         AssertLogged(sold, "peer", "info", $"Peer {seller.PeerId} stopped");
-        AssertLogged(bought, "network", "info", $"{seller.PeerId} connected, outbound to {seller.Listen[..seller.Listen.IndexOf("/p2p", StringComparison.Ordinal)]}");
+        AssertLogged(
+            bought,
+            "network",
+            "info",
+            $"{seller.PeerId} connected, outbound to {seller.Listen[..seller.Listen.IndexOf("/p2p", StringComparison.Ordinal)]}"
+        );
         AssertLogged(bought, "tools", "info", $"Called {seller.PeerId}/count for 0.001 USDC in ");
 
         // The log must be short enough for an operator to read: no repeated lines and no output from libraries.

@@ -34,7 +34,8 @@ public class TelemetrySettingsTests
     [InlineData("OTEL_TRACES_EXPORTER=otlp *PROTOCOL=HTTP/PROTOBUF", "http://localhost:4318/v1/traces")]
     [InlineData("*ENDPOINT=https://x/otlp/?k=1 *TRACES_PROTOCOL=http/protobuf", "https://x/otlp/v1/traces?k=1")]
     [InlineData("*ENDPOINT=http://x *TRACES_ENDPOINT=http://y/spans *PROTOCOL=http/protobuf", "http://y/spans")]
-    public void Signal_specific_variables_take_precedence(string environment, string endpoint) => Assert.Equal(new Uri(endpoint), Read(environment).Traces!.Endpoint);
+    public void Signal_specific_variables_take_precedence(string environment, string endpoint) =>
+        Assert.Equal(new Uri(endpoint), Read(environment).Traces!.Endpoint);
 
     [Theory]
     [InlineData("*ENDPOINT=secret:4317", "ENDPOINT is not a valid URL", false)]
@@ -68,7 +69,10 @@ public class TelemetrySettingsTests
     {
         var time = new FakeTimeProvider();
         var rate = new TraceRateLimiter(time);
-        foreach (var (intervals, capacity) in ((double, int)[])[(0, TraceRateLimiter.Burst), (0.5, 0), (0.5, TraceRateLimiter.PerInterval), (10_000, TraceRateLimiter.Burst)])
+        foreach (
+            var (intervals, capacity) in ((double, int)[])
+                [(0, TraceRateLimiter.Burst), (0.5, 0), (0.5, TraceRateLimiter.PerInterval), (10_000, TraceRateLimiter.Burst)]
+        )
         {
             time.Advance(intervals * TraceRateLimiter.Interval);
             Assert.Equal(capacity > 0, rate.HasTokens);

@@ -139,7 +139,12 @@ public sealed class A2aRunnerTests : IDisposable
             );
     }
 
-    private async Task<ToolRunResult> CallAsync(WebApplication agent, string parameters, string? authorization = null, CancellationToken cancellationToken = default)
+    private async Task<ToolRunResult> CallAsync(
+        WebApplication agent,
+        string parameters,
+        string? authorization = null,
+        CancellationToken cancellationToken = default
+    )
     {
         var headers = authorization is null ? [] : new Dictionary<string, string> { ["Authorization"] = authorization };
         var where = new AgentInterface(agent.Urls.Single(), IsRest: false, IsLegacy: false, "", Streams: true);

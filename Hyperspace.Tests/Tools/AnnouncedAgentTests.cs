@@ -84,7 +84,11 @@ public class AnnouncedAgentTests
         Assert.Equal("new", Assert.Single(state.Tools).Value.Definition.Description);
         state = Announce(state, """{"name":"researcher","url":"http://a/2"}""");
         Assert.Equal(["researcher", "researcher-2"], state.Tools.Keys);
-        Assert.Contains("registered as 'researcher-2'", Read("""{"name":"researcher","url":"http://a/2"}""").GetRegistrationNote("researcher-2"), StringComparison.Ordinal);
+        Assert.Contains(
+            "registered as 'researcher-2'",
+            Read("""{"name":"researcher","url":"http://a/2"}""").GetRegistrationNote("researcher-2"),
+            StringComparison.Ordinal
+        );
         Assert.Equal("researcher-2", Assert.Single(state.Decide(new ToolCommands.UnregisterCapability("agent", "researcher-2")).Names));
 
         state = state.Apply(new ToolAdded(new RegisteredTool(ToolRegistryStateTests.Tool("other", ""), new ToolProvider("http", """{"url":"http://a/1"}"""))));

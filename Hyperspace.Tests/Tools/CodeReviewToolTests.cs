@@ -138,11 +138,7 @@ public sealed class CodeReviewToolTests : IDisposable
     public async Task Input_that_cannot_be_reviewed_fails_with_a_remedy()
     {
         Assert.Contains("Pass path, diff, or both repo and pr", (await RunAsync(new { repo = "github.com/my/repo" })).Error, StringComparison.Ordinal);
-        Assert.Contains(
-            "or pass the change as diff",
-            (await RunAsync(new { repo = "http://127.0.0.1:1/my/repo", pr = 1 })).Error,
-            StringComparison.Ordinal
-        );
+        Assert.Contains("or pass the change as diff", (await RunAsync(new { repo = "http://127.0.0.1:1/my/repo", pr = 1 })).Error, StringComparison.Ordinal);
         File.WriteAllText(Path.Combine(_folder, "a.rs"), "fn main() {}\n");
         Assert.Contains("a.rs (no linter supports this file type)", (await RunAsync(new { path = "a.rs" })).Error, StringComparison.Ordinal);
         Assert.Contains("has no access to any folder", (await RunAsync(new { path = "a.rs" }, local: false)).Error, StringComparison.Ordinal);

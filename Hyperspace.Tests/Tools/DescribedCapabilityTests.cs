@@ -18,7 +18,9 @@ public class DescribedCapabilityTests
     public void Skills_and_agents_follow_the_same_rules_as_tools()
     {
         var described = Assert.IsType<CapabilityDescribed>(
-            Assert.Single(ToolRegistryState.Empty.Decide(new ToolCommands.RegisterCapability("skill", "negotiate", "Gets a better price.", ["Trade", "trade"])).Events)
+            Assert.Single(
+                ToolRegistryState.Empty.Decide(new ToolCommands.RegisterCapability("skill", "negotiate", "Gets a better price.", ["Trade", "trade"])).Events
+            )
         );
         Assert.Equal(["trade"], described.Capability.Tags);
         var state = ToolRegistryState.Empty.Apply(described);
@@ -76,7 +78,14 @@ public class DescribedCapabilityTests
     public void Ranking_follows_the_matrix_order_but_an_exact_name_comes_first()
     {
         var tools = new[] { "weather", "sky", "rain-papers", "other" }
-            .Select(n => new DiscoveredTool(new("p/" + n), ToolRegistryStateTests.Tool(n, n == "other" ? "rain too" : ""), "p", 0.5, 0, DiscoveryTiers.Registry))
+            .Select(n => new DiscoveredTool(
+                new("p/" + n),
+                ToolRegistryStateTests.Tool(n, n == "other" ? "rain too" : ""),
+                "p",
+                0.5,
+                0,
+                DiscoveryTiers.Registry
+            ))
             .ToList();
         var matrix = new Dictionary<string, MatrixMessages.Match> { ["p/sky"] = new(0.9, Evidence: 0.5), ["p/rain-papers"] = new(0.4, Evidence: 0) };
         Assert.Equal(["sky", "rain-papers", "other"], Rank("rain").Select(t => t.Definition.Name));

@@ -144,7 +144,9 @@ public class DiscoveryTests
     [Fact]
     public void Tool_keeps_the_tier_that_found_it_first_and_filters_apply()
     {
-        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], null, Amount.MicroUsdc(5), 2, TimeSpan.FromSeconds(1)), _ => ProviderScore.Unknown);
+        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], null, Amount.MicroUsdc(5), 2, TimeSpan.FromSeconds(1)), _ =>
+            ProviderScore.Unknown
+        );
         using var keys = KeyPair.Generate();
         plan!.Add(DiscoveryTiers.Dht, keys.PeerId, [Tool("x") with { Price = Amount.MicroUsdc(6) }, Tool("x-1")]);
         plan.Add(DiscoveryTiers.Gossip, keys.PeerId, [Tool("x-1"), Tool("x-2")]);
@@ -210,7 +212,10 @@ public class DiscoveryTests
             c = KeyPair.Generate();
         var cache = new CapabilityCache(2).AddOrUpdate(Of(a, 2), DiscoveryTiers.Dht, Now).AddOrUpdate(Of(b, 1), DiscoveryTiers.Gossip, Now);
         Assert.Equal(2UL, cache.AddOrUpdate(Of(a, 1), DiscoveryTiers.Gossip, Now).Find(a.PeerId)!.Record.Sequence);
-        Assert.Equal((3UL, DiscoveryTiers.Dht), cache.AddOrUpdate(Of(a, 3), DiscoveryTiers.Gossip, Now).Find(a.PeerId) is { } known ? (known.Record.Sequence, known.Tier) : default);
+        Assert.Equal(
+            (3UL, DiscoveryTiers.Dht),
+            cache.AddOrUpdate(Of(a, 3), DiscoveryTiers.Gossip, Now).Find(a.PeerId) is { } known ? (known.Record.Sequence, known.Tier) : default
+        );
         cache = cache.Touch(a.PeerId).AddOrUpdate(Of(c, 1), DiscoveryTiers.Gossip, Now);
         Assert.Equal(2, cache.Count);
         Assert.Null(cache.Find(b.PeerId));

@@ -159,9 +159,11 @@ public class ToolRegistryStateTests
     {
         var approved = Tool("t", new string('x', 500) + "reads") with { InputSchema = """{"type":"object","properties":{"a":{"type":"string"}}}""" };
         Assert.Null(new McpTool("t", approved.Description, """{"properties":{"a":{"type":"string"}},"type":"object"}""").DescribeChangesSince(approved));
-        var changes = new McpTool("t", new string('x', 500) + "writes\u202e", """{"type":"object","properties":{"a":{"type":"number"},"b":{}}}""").DescribeChangesSince(
-            approved
-        );
+        var changes = new McpTool(
+            "t",
+            new string('x', 500) + "writes\u202e",
+            """{"type":"object","properties":{"a":{"type":"number"},"b":{}}}"""
+        ).DescribeChangesSince(approved);
         Assert.Contains("description: …xxxxxxxxxxxxxxxxxxxxreads → …xxxxxxxxxxxxxxxxxxxxwrites\\u{202e}", changes, StringComparison.Ordinal);
         Assert.Contains("""inputSchema/properties/a/type: "string" → "number"; inputSchema/properties/b: nothing → {}""", changes, StringComparison.Ordinal);
         var members = string.Join(',', Enumerable.Range(0, 500).Select(i => $"\"{i}{new string('n', 100)}\":\"{new string('v', 1000)}\""));

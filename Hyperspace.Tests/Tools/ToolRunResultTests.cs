@@ -188,7 +188,8 @@ public class ToolRunResultTests
     [InlineData("""{"content":"a string"}""")]
     [InlineData("""{"content":["no block"]}""")]
     [InlineData("null")]
-    public void Response_that_is_not_a_valid_result_fails(string result) => Assert.StartsWith(ErrorCodes.BridgeFailed, ToRun(result).Error, StringComparison.Ordinal);
+    public void Response_that_is_not_a_valid_result_fails(string result) =>
+        Assert.StartsWith(ErrorCodes.BridgeFailed, ToRun(result).Error, StringComparison.Ordinal);
 
     [Fact]
     public void Structured_result_of_a_failure_is_preserved()

@@ -13,7 +13,8 @@ public class RunLessonsTests
         );
 
     [Fact]
-    public void Success_of_a_different_call_yields_no_lesson() => Assert.Empty(RunLessons.Extract([Step("Write", "a", "Disk full."), Step("Read", "a"), Step("Write", "b")]));
+    public void Success_of_a_different_call_yields_no_lesson() =>
+        Assert.Empty(RunLessons.Extract([Step("Write", "a", "Disk full."), Step("Read", "a"), Step("Write", "b")]));
 
     [Fact]
     public void Command_that_succeeds_after_an_edit_yields_no_lesson() =>

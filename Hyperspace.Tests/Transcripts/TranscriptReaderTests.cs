@@ -128,7 +128,9 @@ public class TranscriptReaderTests
         {
             var call = new TranscriptToolCall("Bash", default, new string('.', before) + " " + name, true, TimeSpan.Zero);
             var run = new TranscriptRun("id", DateTimeOffset.UnixEpoch, "list", null, [call], TranscriptRunOutcome.Answered, ["/home/jane/acme-billing"]);
-            var output = TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor(run.Locations))["steps"]![0]!["output"]!.GetValue<string>();
+            var output = TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor(run.Locations))["steps"]![0]![
+                "output"
+            ]!.GetValue<string>();
             Assert.DoesNotContain("acm", output, StringComparison.Ordinal);
             Assert.DoesNotContain("bil", output, StringComparison.Ordinal);
             Assert.InRange(output.Length, 150, 201);

@@ -27,8 +27,11 @@ public sealed class PeerConnection : IAsyncDisposable
         var peerCertificate = certificates.Single(certificate => !certificate.HasPrivateKey);
 
         // Pin the peer's certificate by comparing its exact bytes. Host names and certificate authorities are not checked.
-        var tls = new DotNettySslSetup(clientCertificate, suppressValidation: false, requireMutualAuthentication: true, customValidator: (presented, _, _, _, _) =>
-            presented is not null && presented.RawDataMemory.Span.SequenceEqual(peerCertificate.RawData)
+        var tls = new DotNettySslSetup(
+            clientCertificate,
+            suppressValidation: false,
+            requireMutualAuthentication: true,
+            customValidator: (presented, _, _, _, _) => presented is not null && presented.RawDataMemory.Span.SequenceEqual(peerCertificate.RawData)
         );
         var settings = ConfigurationFactory.ParseString(
             """

@@ -42,7 +42,9 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
             return;
         }
 
-        await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.BuildConnectionString(database.Url), cancellationToken).ConfigureAwait(false);
+        await using var connection = await PostgresConnection
+            .OpenAsync(PostgresConnection.BuildConnectionString(database.Url), cancellationToken)
+            .ConfigureAwait(false);
         foreach (var name in changed)
         {
             await WriteAsync(connection, name, cancellationToken).ConfigureAwait(false);
@@ -68,10 +70,14 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     /// <exception cref="DatabaseException">Another process has already run the peer on the database without this directory's data.</exception>
     public async Task SaveFirstAsync(CancellationToken cancellationToken)
     {
-        await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.BuildConnectionString(database.Url), cancellationToken).ConfigureAwait(false);
+        await using var connection = await PostgresConnection
+            .OpenAsync(PostgresConnection.BuildConnectionString(database.Url), cancellationToken)
+            .ConfigureAwait(false);
         await using var look = connection.Command(
             $"""
-            SELECT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(Journals.Default)}) OR EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(Journals.Payments)})
+            SELECT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(Journals.Default)}) OR EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(
+                Journals.Payments
+            )})
             """
         );
         if (!(bool)(await look.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!)
@@ -103,7 +109,9 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
         var last = File.Exists(mark) && long.TryParse(await File.ReadAllTextAsync(mark, cancellationToken).ConfigureAwait(false), out var term) ? term : 0;
         try
         {
-            await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.BuildConnectionString(database.Url), cancellationToken).ConfigureAwait(false);
+            await using var connection = await PostgresConnection
+                .OpenAsync(PostgresConnection.BuildConnectionString(database.Url), cancellationToken)
+                .ConfigureAwait(false);
             var (names, all) = (new List<string>(), new HashSet<string>(StringComparer.Ordinal));
             await using (var command = connection.Command("SELECT name, term > $1 FROM hyperspace.files", last))
             await using (var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false))

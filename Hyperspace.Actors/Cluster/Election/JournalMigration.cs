@@ -38,12 +38,19 @@ internal static class JournalMigration
 
     /// <summary>Verifies that this process may start the peer from the database's current contents.</summary>
     /// <exception cref="DatabaseException">The database is empty, and another process has journal files awaiting migration.</exception>
-    public static async Task ThrowIfPendingElsewhereAsync(NpgsqlConnection connection, DatabaseUrl url, string dataDirectory, CancellationToken cancellationToken)
+    public static async Task ThrowIfPendingElsewhereAsync(
+        NpgsqlConnection connection,
+        DatabaseUrl url,
+        string dataDirectory,
+        CancellationToken cancellationToken
+    )
     {
         await using var command = connection.Command(
             $"""
             SELECT directory || ' on ' || host FROM hyperspace.moves
-            WHERE NOT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(Journals.Default)}) AND NOT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(Journals.Payments)})
+            WHERE NOT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(Journals.Default)}) AND NOT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(
+                Journals.Payments
+            )})
             """
         );
         if (!JournalAccess.HasJournalFiles(dataDirectory) && await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is string location)
@@ -70,7 +77,9 @@ internal static class JournalMigration
         // Copy the other files first, because other processes may start as soon as the journals are in the database.
         await new FileCopies(database, dataDirectory).SaveFirstAsync(cancellationToken).ConfigureAwait(false);
         var (url, pending) = (database.Url, Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
-        await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.BuildConnectionString(url, isPooled: false), cancellationToken).ConfigureAwait(false);
+        await using var connection = await PostgresConnection
+            .OpenAsync(PostgresConnection.BuildConnectionString(url, isPooled: false), cancellationToken)
+            .ConfigureAwait(false);
         await using (var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false))
         {
             await using var hold = connection.Command("SELECT hyperspace.hold_term($1, false)", database.Term);

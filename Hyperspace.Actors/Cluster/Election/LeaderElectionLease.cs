@@ -154,7 +154,8 @@ public sealed class LeaderElectionLease : IAsyncDisposable
             {
                 _connection ??= await ConnectAsync(cancellationToken).ConfigureAwait(false);
                 var hasLock =
-                    (lastOutageAt is null || HasElapsed(lastOutageAt.Value, LeaderReconnectGracePeriod)) && await LeaderLock.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false);
+                    (lastOutageAt is null || HasElapsed(lastOutageAt.Value, LeaderReconnectGracePeriod))
+                    && await LeaderLock.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false);
                 await PeerFencingTable.ValidateFormatsAsync(_connection, _database, cancellationToken).ConfigureAwait(false);
                 if (hasLock)
                 {
@@ -177,7 +178,9 @@ public sealed class LeaderElectionLease : IAsyncDisposable
 
                 if (!isFollower && HasElapsed(started, InitialLockTimeout))
                 {
-                    var leader = (await HeartbeatTable.ListAsync(_connection, cancellationToken).ConfigureAwait(false)).FirstOrDefault(process => process.IsLeader);
+                    var leader = (await HeartbeatTable.ListAsync(_connection, cancellationToken).ConfigureAwait(false)).FirstOrDefault(process =>
+                        process.IsLeader
+                    );
                     if (_database.Cluster is null)
                     {
                         throw new DatabaseException(

@@ -34,9 +34,7 @@ internal static class LeaderUnavailableResponse
     /// <param name="cancellationToken">Aborts the response.</param>
     public static async Task SendAsync(NetworkStream caller, string? reason, CancellationToken cancellationToken)
     {
-        var problem = reason is null
-            ? "This peer currently has no leader process. "
-            : $"This peer's leader process is unreachable: {reason.TrimEnd('.')}. ";
+        var problem = reason is null ? "This peer currently has no leader process. " : $"This peer's leader process is unreachable: {reason.TrimEnd('.')}. ";
         var body = new JsonObject
         {
             ["status"] = "standing by",

@@ -44,7 +44,8 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         Receive<Shutdown>(_ =>
         {
             _isShuttingDown = true;
-            ShutdownAsync(Context.System, _cluster.IsGateway ? [.. OtherMembers] : []).PipeTo(Sender, success: () => new ShutdownCompleted(), failure: _ => new ShutdownCompleted());
+            ShutdownAsync(Context.System, _cluster.IsGateway ? [.. OtherMembers] : [])
+                .PipeTo(Sender, success: () => new ShutdownCompleted(), failure: _ => new ShutdownCompleted());
         });
         Receive<ClusterEvent.IClusterDomainEvent>(_ => { });
     }

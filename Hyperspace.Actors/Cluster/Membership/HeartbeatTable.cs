@@ -5,8 +5,8 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Membership;
 
 /// <summary>
-/// Accesses the <c>hyperspace.processes</c> table, in which each process of a peer records its heartbeats. Leadership is decided by <see cref="Election.LeaderLock"/>, not
-/// by this table.
+/// Accesses the <c>hyperspace.processes</c> table, in which each process of a peer records its heartbeats. Leadership is decided by
+/// <see cref="Election.LeaderLock"/>, not by this table.
 /// </summary>
 internal static class HeartbeatTable
 {

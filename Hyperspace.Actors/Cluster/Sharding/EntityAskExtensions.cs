@@ -52,7 +52,13 @@ public static class EntityAskExtensions
         return await region.Ask<object>(command, timeout, cancellationToken).ConfigureAwait(false);
     }
 
-    private static async Task<object> AskWithRetryAsync(PeerCluster cluster, IActorRef region, object command, TimeSpan timeout, CancellationToken cancellationToken)
+    private static async Task<object> AskWithRetryAsync(
+        PeerCluster cluster,
+        IActorRef region,
+        object command,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var (removal, replyTo) = (cluster.NextRemoval, (IActorRef?)null);
         var reply = region.Ask<object>(CaptureReplyTo, timeout, cancellationToken);

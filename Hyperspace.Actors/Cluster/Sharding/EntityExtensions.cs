@@ -29,7 +29,10 @@ internal static class EntityExtensions
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> createProps,
         Func<object, string?> getEntityId
-    ) => builder.WithActors((system, registry, resolver) => registry.Register<TKey>(StartLocal(system, name, createProps(system, registry, resolver), getEntityId)));
+    ) =>
+        builder.WithActors(
+            (system, registry, resolver) => registry.Register<TKey>(StartLocal(system, name, createProps(system, registry, resolver), getEntityId))
+        );
 
     /// <summary>
     /// Registers a region like <see cref="WithEntities"/>, for entities that depend only on their journal and their messages. In a cluster the entities are
@@ -47,7 +50,9 @@ internal static class EntityExtensions
             {
                 var entityProps = createProps(system, registry, resolver);
                 registry.Register<TKey>(
-                    PeerCluster.For(system) is { } cluster ? StartSharded(system, name, entityProps, getEntityId, cluster.GetShardUsage<TKey>()) : StartLocal(system, name, entityProps, getEntityId)
+                    PeerCluster.For(system) is { } cluster
+                        ? StartSharded(system, name, entityProps, getEntityId, cluster.GetShardUsage<TKey>())
+                        : StartLocal(system, name, entityProps, getEntityId)
                 );
             }
         );
@@ -87,7 +92,13 @@ internal static class EntityExtensions
         return singleton;
     }
 
-    private static IActorRef StartSharded(ActorSystem system, string name, Func<string, Props> entityProps, Func<object, string?> getEntityId, ShardUsageTracker usage)
+    private static IActorRef StartSharded(
+        ActorSystem system,
+        string name,
+        Func<string, Props> entityProps,
+        Func<object, string?> getEntityId,
+        ShardUsageTracker usage
+    )
     {
         var sharding = ClusterSharding.Get(system);
         var settings = ClusterShardingSettings.Create(system);

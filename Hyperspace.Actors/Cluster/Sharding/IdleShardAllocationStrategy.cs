@@ -8,7 +8,10 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 internal sealed class IdleShardAllocationStrategy(ShardUsageTracker usage) : IActorSystemDependentAllocationStrategy
 {
     private const int MaxConcurrentRebalances = 10;
-    private readonly IShardAllocationStrategy _leastShardStrategy = ShardAllocationStrategy.LeastShardAllocationStrategy(MaxConcurrentRebalances, relativeLimit: 1);
+    private readonly IShardAllocationStrategy _leastShardStrategy = ShardAllocationStrategy.LeastShardAllocationStrategy(
+        MaxConcurrentRebalances,
+        relativeLimit: 1
+    );
 
     public void Start(ActorSystem system) => (_leastShardStrategy as IActorSystemDependentAllocationStrategy)?.Start(system);
 

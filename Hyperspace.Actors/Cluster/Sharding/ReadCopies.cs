@@ -29,7 +29,8 @@ internal static class ReadCopies
 
     /// <summary>Subscribes a member to a read copy. <paramref name="apply"/> is called sequentially for each update that arrives.</summary>
     public static void Subscribe<TCopy>(ActorSystem system, string name, Action<TCopy> apply)
-        where TCopy : IInternalMessage => system.ActorOf(ActorProps.Create(() => new ReaderActor(CreateKey(name), copy => apply((TCopy)copy))), $"copy-of-{name}");
+        where TCopy : IInternalMessage =>
+        system.ActorOf(ActorProps.Create(() => new ReaderActor(CreateKey(name), copy => apply((TCopy)copy))), $"copy-of-{name}");
 
     // Akka's serializer always deserializes a register as a register of object.
     private static LWWRegisterKey<object> CreateKey(string name) => new(name);

@@ -42,7 +42,13 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 
     public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
-        _listener = new ClusterListener(_setup.Endpoint, ClusterCertificate.CreateServerOptions(_setup.Certificate), ServeAsync, TimeProvider.System, System.Log);
+        _listener = new ClusterListener(
+            _setup.Endpoint,
+            ClusterCertificate.CreateServerOptions(_setup.Certificate),
+            ServeAsync,
+            TimeProvider.System,
+            System.Log
+        );
         _self = new Address(SchemeIdentifier, System.Name, _setup.Endpoint.Host, _listener.Port);
         return Task.FromResult((_self, _akka));
     }

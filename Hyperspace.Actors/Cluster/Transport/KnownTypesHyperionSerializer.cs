@@ -153,7 +153,9 @@ internal sealed class RefusingSerializer : AkkaSerializer
     public override bool IncludeManifest => false;
 
     public override byte[] ToBinary(object obj) =>
-        throw new SerializationException($"No serializer is registered for {obj.GetType()}. Move the type to Hyperspace.Contracts or map it in a journal format.");
+        throw new SerializationException(
+            $"No serializer is registered for {obj.GetType()}. Move the type to Hyperspace.Contracts or map it in a journal format."
+        );
 
     public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException("Deserialization of polymorphic JSON is disabled.");
 }

@@ -30,7 +30,13 @@ internal static class ContextTokenBudget
     /// <param name="maxBullets">The maximum number of bullets.</param>
     /// <param name="budget">The maximum number of tokens, or null for no limit.</param>
     /// <param name="countTokens">A function that counts the tokens in a string.</param>
-    public static FittedContext Fit(IReadOnlyList<BulletView> bullets, IEnumerable<Exemplar> exemplars, int maxBullets, int? budget, Func<string, int> countTokens)
+    public static FittedContext Fit(
+        IReadOnlyList<BulletView> bullets,
+        IEnumerable<Exemplar> exemplars,
+        int maxBullets,
+        int? budget,
+        Func<string, int> countTokens
+    )
     {
         var remainingTokens = budget ?? int.MaxValue;
         IReadOnlyList<T> Take<T>(IEnumerable<T> candidates, int maxCount, Func<T, string> format)

@@ -60,7 +60,10 @@ internal static class Curriculum
             return null;
         }
 
-        var explanation = string.Create(CultureInfo.InvariantCulture, $"{rate:P0} of {attempts} attempts by {peers} {(peers == 1 ? "peer" : "peers")} succeeded.");
+        var explanation = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{rate:P0} of {attempts} attempts by {peers} {(peers == 1 ? "peer" : "peers")} succeeded."
+        );
         return new CurriculumGoal(goal, runs[0].Parse().Input, Math.Round(rate, 4), attempts, Math.Round(1 - (2 * Math.Abs(rate - 0.5)), 4), explanation)
         {
             FailedTrajectoryId = runs.Where(run => run.IsFailure && !repaired.Contains(run.Id))

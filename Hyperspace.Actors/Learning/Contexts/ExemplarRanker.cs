@@ -24,7 +24,12 @@ internal static class ExemplarRanker
     /// <param name="input">The input of the new task, or null to match any input.</param>
     /// <param name="scorer">The source of quality scores and author weights.</param>
     /// <param name="isAllowed">A predicate that returns whether a run belongs to the exemplar set in use.</param>
-    public static IReadOnlyList<Exemplar> Rank(IReadOnlyList<StoredTrajectory> bestFirst, string? input, ExemplarScorer scorer, Func<StoredTrajectory, bool> isAllowed)
+    public static IReadOnlyList<Exemplar> Rank(
+        IReadOnlyList<StoredTrajectory> bestFirst,
+        string? input,
+        ExemplarScorer scorer,
+        Func<StoredTrajectory, bool> isAllowed
+    )
     {
         var candidates = bestFirst.Where(run => run.IsExemplar && isAllowed(run)).ToList();
         double Weight(StoredTrajectory run) => run.Author == scorer.Self ? 1 : scorer.WeightOf(run.Author);
@@ -40,7 +45,10 @@ internal static class ExemplarRanker
                 .ScoreSimilarity(candidates, input)
                 .Select(near => new Exemplar(
                     near.Run,
-                    Math.Round(scorer.Score(near.Run) * Math.Max(MinSimilarity, near.Nearness) * (Weight(near.Run) is > 0 and var weight ? weight : 1), RoundingDigits)
+                    Math.Round(
+                        scorer.Score(near.Run) * Math.Max(MinSimilarity, near.Nearness) * (Weight(near.Run) is > 0 and var weight ? weight : 1),
+                        RoundingDigits
+                    )
                 ))
                 .OrderBy(exemplar => exemplar.Run.IsRepair)
                 .ThenByDescending(exemplar => exemplar.Value)

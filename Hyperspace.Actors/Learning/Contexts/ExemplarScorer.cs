@@ -11,7 +11,12 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <param name="Credits">The signed exemplar counters of all peers.</param>
 /// <param name="WeightOf">A function that returns the weight of a peer id, from 0 to 1. This peer has weight 1.</param>
 /// <param name="LocalCounters">This peer's current counters, which may be newer than its signed counters, or null to use the signed counters.</param>
-internal sealed record ExemplarScorer(string Self, CreditState Credits, Func<string, double> WeightOf, IReadOnlyDictionary<string, ExemplarTally>? LocalCounters = null)
+internal sealed record ExemplarScorer(
+    string Self,
+    CreditState Credits,
+    Func<string, double> WeightOf,
+    IReadOnlyDictionary<string, ExemplarTally>? LocalCounters = null
+)
 {
     /// <summary>The score of a run that has not been shown yet.</summary>
     public const double Prior = 0.5;

@@ -84,7 +84,8 @@ internal sealed record ExemplarVersions
         : this with { GrowingTally = GrowingTally.Add(success) };
 
     /// <summary>Updates the total number of exemplars that this peer has added. The total never decreases.</summary>
-    public ExemplarVersions WithLocalCount(long localExemplarCount) => localExemplarCount > LocalExemplarCount ? this with { LocalExemplarCount = localExemplarCount } : this;
+    public ExemplarVersions WithLocalCount(long localExemplarCount) =>
+        localExemplarCount > LocalExemplarCount ? this with { LocalExemplarCount = localExemplarCount } : this;
 
     /// <summary>Takes a checkpoint. <paramref name="growing"/> is the growing set, best first.</summary>
     public ExemplarVersions Checkpoint(IEnumerable<string> growing)

@@ -71,5 +71,7 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
 
     /// <summary>Returns the weighted sum of all authors' evidence. Each counter of each author is capped at <see cref="Playbook.MaxCountPerAuthor"/>.</summary>
     public WeightedEvidence GetWeightedEvidence() =>
-        _evidence.Aggregate(default(WeightedEvidence), (sum, entry) => sum.Plus(entry.Value.CappedAt(Playbook.MaxCountPerAuthor), weights.GetWeight(entry.Key)));
+        _evidence.Aggregate(default(WeightedEvidence), (sum, entry) =>
+            sum.Plus(entry.Value.CappedAt(Playbook.MaxCountPerAuthor), weights.GetWeight(entry.Key))
+        );
 }

@@ -28,7 +28,8 @@ internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulo
     public BulletEvidence Plus(BulletEvidence other) => new(Helpful + other.Helpful, Harmful + other.Harmful, Neutral + other.Neutral);
 
     /// <summary>Subtracts <paramref name="seen"/> from each counter, stopping at zero.</summary>
-    public BulletEvidence Subtract(BulletEvidence seen) => new(Subtract(Helpful, seen.Helpful), Subtract(Harmful, seen.Harmful), Subtract(Neutral, seen.Neutral));
+    public BulletEvidence Subtract(BulletEvidence seen) =>
+        new(Subtract(Helpful, seen.Helpful), Subtract(Harmful, seen.Harmful), Subtract(Neutral, seen.Neutral));
 
     /// <summary>Returns the element-wise maximum of the counters.</summary>
     public BulletEvidence Max(BulletEvidence other) =>

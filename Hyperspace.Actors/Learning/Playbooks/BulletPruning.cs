@@ -69,7 +69,9 @@ internal static class BulletPruning
 
     /// <summary>Returns true if there is enough evidence that a bullet is "problematic" or "unused", as defined by ACE.</summary>
     public static bool IsIneffective(WeightedEvidence evidence) =>
-        evidence.IsProven ? evidence.Harmful >= evidence.Helpful && evidence.Helpful + evidence.Harmful >= MinWeightedEvidence : evidence.Neutral >= MinWeightedEvidence;
+        evidence.IsProven
+            ? evidence.Harmful >= evidence.Helpful && evidence.Helpful + evidence.Harmful >= MinWeightedEvidence
+            : evidence.Neutral >= MinWeightedEvidence;
 
     private static bool ShouldPrune(IReadOnlyList<BulletDraft> group, AuthorWeights earned)
     {
@@ -99,7 +101,9 @@ internal static class BulletPruning
             foreach (var (author, evidence) in draft.Evidence)
             {
                 all[author] = all.GetValueOrDefault(author).Plus(evidence);
-                uncovered[author] = uncovered.GetValueOrDefault(author).Plus(tombstones is null ? evidence : evidence.Subtract(GetCoveredEvidence(author, tombstones, weights)));
+                uncovered[author] = uncovered
+                    .GetValueOrDefault(author)
+                    .Plus(tombstones is null ? evidence : evidence.Subtract(GetCoveredEvidence(author, tombstones, weights)));
             }
         }
 
@@ -143,7 +147,9 @@ internal static class BulletPruning
         {
             ulong weight = 0;
             foreach (
-                var (seen, by) in tombstones.Select(tombstone => (counter(tombstone.GetCoveredEvidence(author)), tombstone.Author)).OrderByDescending(entry => entry.Item1)
+                var (seen, by) in tombstones
+                    .Select(tombstone => (counter(tombstone.GetCoveredEvidence(author)), tombstone.Author))
+                    .OrderByDescending(entry => entry.Item1)
             )
             {
                 weight += weights.GetWeight(by);

@@ -269,7 +269,8 @@ internal sealed class BulletTextFeatures
                 .Select(token => token.ToLowerInvariant())
         );
 
-    private static bool IsPolarityWord(string word) => PolarityWords.Contains(word) || Array.Exists(PolarityStems, stem => word.StartsWith(stem, StringComparison.Ordinal));
+    private static bool IsPolarityWord(string word) =>
+        PolarityWords.Contains(word) || Array.Exists(PolarityStems, stem => word.StartsWith(stem, StringComparison.Ordinal));
 
     private static ulong Hash(char kind, ReadOnlySpan<char> feature)
     {

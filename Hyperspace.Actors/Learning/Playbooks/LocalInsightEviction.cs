@@ -26,7 +26,11 @@ internal static class LocalInsightEviction
         var ranked = records
             .Select(record => (Record: record, Tombstone: findTombstone(record.BulletId)))
             .Select(entry =>
-                (entry.Record, entry.Tombstone, Beyond: entry.Record.Evidence.Subtract(entry.Tombstone?.GetCoveredEvidence(entry.Record.Author) ?? default).Total)
+                (
+                    entry.Record,
+                    entry.Tombstone,
+                    Beyond: entry.Record.Evidence.Subtract(entry.Tombstone?.GetCoveredEvidence(entry.Record.Author) ?? default).Total
+                )
             )
             .OrderByDescending(entry => entry.Tombstone is null || entry.Beyond > 0)
             .ThenByDescending(entry => entry.Beyond)

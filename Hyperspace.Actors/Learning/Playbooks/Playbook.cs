@@ -5,8 +5,8 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
 /// One peer's view of a task type's playbook. Bullets derived from runs and bullets from reflections are joined by id, near duplicates are grouped, pruned
-/// bullets are hidden, and evidence is weighted by author. An author's evidence counts at most <see cref="MaxCountPerAuthor"/> times per bullet, however often it is
-/// repeated. Peers with the same records and weights build the same playbook.
+/// bullets are hidden, and evidence is weighted by author. An author's evidence counts at most <see cref="MaxCountPerAuthor"/> times per bullet, however often
+/// it is repeated. Peers with the same records and weights build the same playbook.
 /// </summary>
 internal sealed class Playbook
 {
@@ -93,7 +93,8 @@ internal sealed class Playbook
             weights
         );
 
-        BulletDraft GetOrAddDraft(string id, string section) => drafts.TryGetValue(id, out var known) ? known : drafts[id] = new BulletDraft(id, section, weights);
+        BulletDraft GetOrAddDraft(string id, string section) =>
+            drafts.TryGetValue(id, out var known) ? known : drafts[id] = new BulletDraft(id, section, weights);
     }
 
     /// <summary>Returns the section and spelling that this peer uses for a bullet, even if the bullet is hidden, or null if the bullet is unknown.</summary>

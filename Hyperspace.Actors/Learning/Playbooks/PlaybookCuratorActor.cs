@@ -123,13 +123,17 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
         if (command.Execution?.Length > MaxExecutionLength)
         {
-            Sender.Tell(new Refusal(ErrorCodes.TooLarge, $"The execution exceeds the maximum of {MaxExecutionLength} characters. Pass the trajectory id instead."));
+            Sender.Tell(
+                new Refusal(ErrorCodes.TooLarge, $"The execution exceeds the maximum of {MaxExecutionLength} characters. Pass the trajectory id instead.")
+            );
             return;
         }
 
         var effect = command.Success ? BulletEffect.Helpful : BulletEffect.Harmful;
         var reflection = new Reflection([], [.. insights.Select(text => new Insight(PlaybookSections.Insights, text, effect))]);
-        PublishDeltas(_state.Reflect(reflection, TrajectoryReference.FindId(command.Execution), GetPlaybook()), () => Sender.Tell(new BulletsReflected(FindInsightBullets(insights))));
+        PublishDeltas(_state.Reflect(reflection, TrajectoryReference.FindId(command.Execution), GetPlaybook()), () =>
+            Sender.Tell(new BulletsReflected(FindInsightBullets(insights)))
+        );
     }
 
     private List<BulletView> FindInsightBullets(IEnumerable<string> insights) =>
@@ -192,7 +196,11 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
             .ToList();
         foreach (var envelope in changes)
         {
-            PersistEnvelope(envelope, () => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)), ReferenceEquals(envelope, changes[^1]) ? reflected : null);
+            PersistEnvelope(
+                envelope,
+                () => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)),
+                ReferenceEquals(envelope, changes[^1]) ? reflected : null
+            );
         }
 
         // Runs after the pending events are persisted, or immediately if there are none.

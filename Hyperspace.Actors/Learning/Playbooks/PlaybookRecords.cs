@@ -31,14 +31,22 @@ internal sealed record PlaybookRecords(IReadOnlyList<InsightRecord> Insights, IR
         }
 
         refusal =
-            envelope.Type != EnvelopeTypes.PlaybookDelta ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a playbook delta.")
+            envelope.Type != EnvelopeTypes.PlaybookDelta
+                ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a playbook delta.")
             : delta.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The playbook delta's task type does not match the topic.")
             : PlaybookRules.Validate(delta);
         var author = envelope.Author.ToString();
         return refusal is not null
             ? null
             : new PlaybookRecords(
-                [.. delta.Bullets.Select(bullet => new InsightRecord(PlaybookRules.ComputeBulletId(taskType, bullet.Section, bullet.Text), author, bullet, envelope))],
+                [
+                    .. delta.Bullets.Select(bullet => new InsightRecord(
+                        PlaybookRules.ComputeBulletId(taskType, bullet.Section, bullet.Text),
+                        author,
+                        bullet,
+                        envelope
+                    )),
+                ],
                 [.. delta.Tombstones.Select(tombstone => new TombstoneRecord(tombstone, envelope))]
             );
     }

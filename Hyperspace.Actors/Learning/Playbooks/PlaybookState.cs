@@ -140,7 +140,8 @@ internal sealed class PlaybookState
         void Count(string id, BulletEffect? effect, Func<BulletCount> createCount)
         {
             // An evicted counter resumes from the values in the tombstone. If it restarted at zero, the tombstone would cover the new evidence.
-            var existing = FindLocalRecord(id)?.Count ?? (_localTombstones.Find(Self, id)?.FindListedEvidence(Self) is { } covered ? WithCounts(createCount(), covered) : null);
+            var existing = FindLocalRecord(id)?.Count
+                ?? (_localTombstones.Find(Self, id)?.FindListedEvidence(Self) is { } covered ? WithCounts(createCount(), covered) : null);
             if (counts.ContainsKey(id) || (existing is not null && (effect is null || (trajectoryId is not null && existing.Sources.Contains(trajectoryId)))))
             {
                 return;

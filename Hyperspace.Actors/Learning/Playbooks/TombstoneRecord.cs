@@ -45,8 +45,8 @@ internal sealed class TombstoneRecord : IBulletRecord
         );
 
     /// <summary>
-    /// Creates a tombstone that covers the given counters and everything that <paramref name="previous"/> covers, including counters that have since been evicted.
-    /// Returns null if nothing changes. The tombstone always lists its own author if that author has counters, and never covers less than the previous
+    /// Creates a tombstone that covers the given counters and everything that <paramref name="previous"/> covers, including counters that have since been
+    /// evicted. Returns null if nothing changes. The tombstone always lists its own author if that author has counters, and never covers less than the previous
     /// tombstone.
     /// </summary>
     /// <param name="bulletId">The bullet's id.</param>

@@ -31,7 +31,8 @@ internal sealed class OutcomeReflector : IRunReflector
         : BulletEffect.Neutral;
 
     /// <summary>Tags each bullet that the run used according to the run's outcome.</summary>
-    public static Reflection Reflect(FinishedRun finished) => new([.. finished.UsedBullets.Select(bullet => new BulletTag(bullet.Id, GetEffect(finished.Run)))], []);
+    public static Reflection Reflect(FinishedRun finished) =>
+        new([.. finished.UsedBullets.Select(bullet => new BulletTag(bullet.Id, GetEffect(finished.Run)))], []);
 
     /// <inheritdoc/>
     public Task<Reflection> ReflectAsync(FinishedRun finished, CancellationToken cancellationToken) => Task.FromResult(Reflect(finished));

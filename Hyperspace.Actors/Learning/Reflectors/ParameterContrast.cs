@@ -35,7 +35,12 @@ internal static class ParameterContrast
         }
     }
 
-    private static Finding? Contrast(string tool, string key, Dictionary<string, HashSet<StoredTrajectory>> good, Dictionary<string, HashSet<StoredTrajectory>> bad)
+    private static Finding? Contrast(
+        string tool,
+        string key,
+        Dictionary<string, HashSet<StoredTrajectory>> good,
+        Dictionary<string, HashSet<StoredTrajectory>> bad
+    )
     {
         int Good(string value) => good.GetValueOrDefault(value)?.Count ?? 0;
         int Bad(string value) => bad.GetValueOrDefault(value)?.Count ?? 0;

@@ -87,5 +87,7 @@ internal static class ReflectionPrompt
     private static string RedactAndTruncate(string text) => Truncate(Redaction.Apply(text));
 
     private static string Truncate(string text) =>
-        text.Length <= MaxTextLength ? text : string.Concat(text.AsSpan(0, char.IsHighSurrogate(text[MaxTextLength - 1]) ? MaxTextLength - 1 : MaxTextLength), "…");
+        text.Length <= MaxTextLength
+            ? text
+            : string.Concat(text.AsSpan(0, char.IsHighSurrogate(text[MaxTextLength - 1]) ? MaxTextLength - 1 : MaxTextLength), "…");
 }

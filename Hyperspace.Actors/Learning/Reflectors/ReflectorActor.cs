@@ -54,7 +54,11 @@ internal sealed class ReflectorActor : HandlerActor
             _skippedCount++;
             if (long.IsPow2(_skippedCount))
             {
-                _log.Warning("Reflection queue overflow for task type {0}: the reflector is too slow, and {1} runs so far were rated by their outcome alone.", finished.TaskType, _skippedCount);
+                _log.Warning(
+                    "Reflection queue overflow for task type {0}: the reflector is too slow, and {1} runs so far were rated by their outcome alone.",
+                    finished.TaskType,
+                    _skippedCount
+                );
             }
         }
 
@@ -87,7 +91,11 @@ internal sealed class ReflectorActor : HandlerActor
     {
         if (done.Failure is not null)
         {
-            _log.Warning("Model reflection failed for a run of task type {0}: {1}. The run was rated by its outcome alone.", _current!.Run.TaskType, done.Failure);
+            _log.Warning(
+                "Model reflection failed for a run of task type {0}: {1}. The run was rated by its outcome alone.",
+                _current!.Run.TaskType,
+                done.Failure
+            );
         }
 
         Reply(_current!, done.Reflection);

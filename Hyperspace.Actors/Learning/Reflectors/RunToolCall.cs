@@ -70,7 +70,8 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
         {
             JsonValueKind.True or JsonValueKind.False => true,
             JsonValueKind.Number => value.GetRawText().Length <= MaxValueLength,
-            JsonValueKind.String => SettingValue().IsMatch(value.GetString()!) && !InputTerms.ComputeHashes(InputTerms.Extract(value.GetString())).Any(run.Terms.Contains),
+            JsonValueKind.String => SettingValue().IsMatch(value.GetString()!)
+                && !InputTerms.ComputeHashes(InputTerms.Extract(value.GetString())).Any(run.Terms.Contains),
             _ => false,
         };
 

@@ -392,7 +392,12 @@ internal sealed class ExperienceStore : IExperienceStore
             {
                 // On any failure, complete the waiting callers before anything else can fail, then continue with the next batch.
                 batch.ForEach(one => one.Write.Completion.TrySetResult(RunWriteResult.Failed));
-                _log.LogError(e, "Write to {File} failed for {Count} runs. Check the disk that holds the data directory.", ExperienceFile.FileName, batch.Count);
+                _log.LogError(
+                    e,
+                    "Write to {File} failed for {Count} runs. Check the disk that holds the data directory.",
+                    ExperienceFile.FileName,
+                    batch.Count
+                );
                 RollBack();
             }
         }

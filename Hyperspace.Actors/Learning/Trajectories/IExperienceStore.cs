@@ -64,7 +64,9 @@ internal interface IExperienceStore : IAsyncDisposable
     /// <summary>Stores a newly recorded local run and marks it as unfinished. The mark survives crashes until <see cref="FinishAsync"/> is called.</summary>
     Task<RunWriteResult> RecordAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunOrigin origin, RunBody? body);
 
-    /// <summary>Marks a recorded run's post-processing as complete. Returns <see cref="RunWriteResult.AlreadyExists"/> if the run was already finished.</summary>
+    /// <summary>
+    /// Marks a recorded run's post-processing as complete. Returns <see cref="RunWriteResult.AlreadyExists"/> if the run was already finished.
+    /// </summary>
     Task<RunWriteResult> FinishAsync(string taskType, string id);
 
     /// <summary>Returns the unfinished runs of a task type, oldest first. Unfinished runs are never evicted.</summary>

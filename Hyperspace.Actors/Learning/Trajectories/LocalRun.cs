@@ -50,7 +50,10 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
 
         if (run.Repairs is { } repaired && !storedRuns.Any(failed => failed.Id == repaired && failed.IsFailure && failed.Goal == run.Goal))
         {
-            refusal = new Refusal(ErrorCodes.InvalidParams, "'repairs' does not refer to a stored failed run with the same input. Record the run without 'repairs'.");
+            refusal = new Refusal(
+                ErrorCodes.InvalidParams,
+                "'repairs' does not refer to a stored failed run with the same input. Record the run without 'repairs'."
+            );
             return null;
         }
 
@@ -70,7 +73,8 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
 
         var goal = InputTerms.ComputeGoal(InputTerms.Extract(run.Input));
         var before = attempts.Find(goal)
-            ?? storedRuns.Where(known => known.Author == author && known.Goal == goal && !known.IsRepair)
+            ?? storedRuns
+                .Where(known => known.Author == author && known.Goal == goal && !known.IsRepair)
                 .Select(known => new Attempts(known.Tries, known.Successes))
                 .DefaultIfEmpty()
                 .MaxBy(known => known.Tries);

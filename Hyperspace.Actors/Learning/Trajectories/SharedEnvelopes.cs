@@ -12,7 +12,9 @@ internal sealed class SharedEnvelopes
     /// <summary>The maximum number of envelopes that are buffered until the task type is active.</summary>
     public const int MaxDeferred = 64;
 
-    private static readonly ImmutableDictionary<string, SignedEnvelope?> NoEnvelopes = ImmutableDictionary.Create<string, SignedEnvelope?>(StringComparer.Ordinal);
+    private static readonly ImmutableDictionary<string, SignedEnvelope?> NoEnvelopes = ImmutableDictionary.Create<string, SignedEnvelope?>(
+        StringComparer.Ordinal
+    );
 
     // Keyed by id. A null value means that the envelope is stored but not in memory, because the task type is passivated.
     private readonly ImmutableDictionary<string, SignedEnvelope?> _envelopes;

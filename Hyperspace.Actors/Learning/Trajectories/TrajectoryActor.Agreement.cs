@@ -19,7 +19,8 @@ internal sealed partial class TrajectoryActor
         {
             var self = _services.Identity.PeerId.ToString();
             if (
-                _registry.TryGet<ActorKeys.Reputation>(out var reputation) && AuthorAgreement.Compute(self, RunClaims.FromRuns(self, _state.BestFirst)) is { Count: > 0 } replays
+                _registry.TryGet<ActorKeys.Reputation>(out var reputation)
+                && AuthorAgreement.Compute(self, RunClaims.FromRuns(self, _state.BestFirst)) is { Count: > 0 } replays
             )
             {
                 reputation.Tell(new ReputationCommands.Replayed(ReplaySources.TaskType(_taskType), replays));

@@ -104,7 +104,9 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         {
             RankNewRuns();
             Sender.Tell(
-                new TrajectoryMatches(TrajectoryMapper.ToViews(TrajectoryRetrieval.Query(_state.BestFirst, query.Input, Math.Clamp(query.Limit, 1, MaxMatches))))
+                new TrajectoryMatches(
+                    TrajectoryMapper.ToViews(TrajectoryRetrieval.Query(_state.BestFirst, query.Input, Math.Clamp(query.Limit, 1, MaxMatches)))
+                )
             );
         });
         Receive<TrajectoryMessages.RunsStored>(stored => OnRunsStored(stored.Runs));
@@ -150,7 +152,11 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             _attempts = _attempts.With(run.Run.Goal, new Attempts(run.Run.Tries, run.Run.Successes));
         }
 
-        var recording = new Recording(run, Sender, new RunOrigin(command.ContextId, command.SessionId is "" ? null : SessionId.FromNullable(command.SessionId)));
+        var recording = new Recording(
+            run,
+            Sender,
+            new RunOrigin(command.ContextId, command.SessionId is "" ? null : SessionId.FromNullable(command.SessionId))
+        );
         if (recording.Origin.SessionId is not { } sessionId)
         {
             StoreLocalRun(recording);

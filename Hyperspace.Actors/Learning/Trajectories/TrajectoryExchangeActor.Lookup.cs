@@ -21,7 +21,10 @@ internal sealed partial class TrajectoryExchangeActor
             .ConfigureAwait(false);
         if (found.Count == 0 || StoredTrajectory.Read(found[0], _taskType, out _) is not { } record)
         {
-            return new Refusal(ErrorCodes.NotFound, "No run with this id is stored for the task type. Follow the task type to receive runs from neighboring peers.");
+            return new Refusal(
+                ErrorCodes.NotFound,
+                "No run with this id is stored for the task type. Follow the task type to receive runs from neighboring peers."
+            );
         }
 
         var signed = record.Parse();

@@ -81,7 +81,12 @@ internal sealed partial class TrajectoryExchangeActor
         return outcomes.All(outcome => outcome is RunWriteResult.Stored or RunWriteResult.AlreadyExists);
     }
 
-    private static async Task<bool> IngestNonRunEnvelopesAsync(List<SignedEnvelope> others, IActorRef self, IActorRef parent, CancellationToken cancellationToken)
+    private static async Task<bool> IngestNonRunEnvelopesAsync(
+        List<SignedEnvelope> others,
+        IActorRef self,
+        IActorRef parent,
+        CancellationToken cancellationToken
+    )
     {
         foreach (var group in others.GroupBy(envelope => envelope.Type))
         {

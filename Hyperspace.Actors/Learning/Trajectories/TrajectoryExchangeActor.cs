@@ -151,7 +151,9 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         if (_sharedEnvelopes.Deferred.Count >= SharedEnvelopes.MaxDeferred)
         {
             Context.Parent.Tell(new TrajectoryMessages.ActivationRequested());
-            replyTo.Tell(new Refusal(ErrorCodes.RateLimited, "Too many records are waiting for the task type to become active. Send the remaining records later."));
+            replyTo.Tell(
+                new Refusal(ErrorCodes.RateLimited, "Too many records are waiting for the task type to become active. Send the remaining records later.")
+            );
         }
         else
         {
@@ -168,8 +170,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         }
     }
 
-    private void ScheduleSync() =>
-        Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, _services.SyncInterval * (0.5 + _services.Random.NextDouble()));
+    private void ScheduleSync() => Timers.StartSingleTimer(nameof(SyncDue), SyncDue.Instance, _services.SyncInterval * (0.5 + _services.Random.NextDouble()));
 
     private void StartNextSync()
     {
@@ -211,7 +212,8 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
     {
         if (_sharedEnvelopes.IsKnown && !request.Want.Any(id => _sharedEnvelopes.IsPassivated(Convert.ToHexStringLower(id.Span))))
         {
-            CreateReplyAsync(request, request.Prefixes.Count > 0 ? GetCachedIds() : Task.FromResult(new RunIds(IdSet.Empty, IdSet.Empty)), _sharedEnvelopes).PipeTo(replyTo);
+            CreateReplyAsync(request, request.Prefixes.Count > 0 ? GetCachedIds() : Task.FromResult(new RunIds(IdSet.Empty, IdSet.Empty)), _sharedEnvelopes)
+                .PipeTo(replyTo);
         }
         else
         {

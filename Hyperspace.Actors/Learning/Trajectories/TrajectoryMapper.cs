@@ -111,7 +111,9 @@ internal static class TrajectoryMapper
         var run = FromRecord(record, now, out var replacements, out refusal);
         var bytes = run?.CalculateSize() ?? 0;
         refusal ??= TrajectoryRules.ValidateSize(bytes);
-        return refusal is null ? new TrajectoryPreview(ToView("", self, run!), replacements, bytes, BodyByHash: RunCompaction.Compact(run!).Body is not null) : null;
+        return refusal is null
+            ? new TrajectoryPreview(ToView("", self, run!), replacements, bytes, BodyByHash: RunCompaction.Compact(run!).Body is not null)
+            : null;
     }
 
     /// <summary>Converts runs to views in order, stopping when the total envelope size would exceed <see cref="MaxReplyBytes"/>.</summary>

@@ -5,9 +5,12 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>The maximum number of runs in each pool of a task type's working set. Runs in one pool never evict runs in another.</summary>
 /// <param name="MaxRuns">
-/// The maximum number of runs with a reward above <see cref="StoredTrajectory.MaxFailureReward"/> and an envelope of at most <paramref name="MaxSmallEnvelopeBytes"/>.
+/// The maximum number of runs with a reward above <see cref="StoredTrajectory.MaxFailureReward"/> and an envelope of at most
+/// <paramref name="MaxSmallEnvelopeBytes"/>.
 /// </param>
-/// <param name="MaxFailures">The maximum number of failed runs in small envelopes. Failures are retained because learning contrasts them with successes.</param>
+/// <param name="MaxFailures">
+/// The maximum number of failed runs in small envelopes. Failures are retained because learning contrasts them with successes.
+/// </param>
 /// <param name="MaxLargeRuns">The equivalent of <paramref name="MaxRuns"/> for large envelopes.</param>
 /// <param name="MaxLargeFailures">The equivalent of <paramref name="MaxFailures"/> for large envelopes.</param>
 /// <param name="MaxSmallEnvelopeBytes">The maximum size in bytes of an envelope that counts as small.</param>
@@ -28,8 +31,9 @@ internal sealed record TrajectoryLimits(int MaxRuns, int MaxFailures, int MaxLar
 
 /// <summary>
 /// The working set of one task type's runs. The retained runs are independent of ordering and duplicates. Each pool is shared fairly: first among authors, then
-/// among an author's goals, then among a goal's shapes (<see cref="StoredTrajectory.Shape"/>). Each author is also limited to a few runs per goal. Local runs and
-/// trusted authors' runs have separate pools, so that untrusted identities, which are free to create, cannot displace them. Repairs also have separate pools.
+/// among an author's goals, then among a goal's shapes (<see cref="StoredTrajectory.Shape"/>). Each author is also limited to a few runs per goal. Local runs
+/// and trusted authors' runs have separate pools, so that untrusted identities, which are free to create, cannot displace them. Repairs also have separate
+/// pools.
 /// </summary>
 internal sealed class TrajectoryState
 {
@@ -124,7 +128,10 @@ internal sealed class TrajectoryState
         if (all.Count > GetCapacity(key))
         {
             evicted.UnionWith(
-                FairShare.Order(all, StoredTrajectory.BestFirst, run => run.Author, run => run.Goal, run => run.Shape).Skip(GetCapacity(key)).Select(run => run.Id)
+                FairShare
+                    .Order(all, StoredTrajectory.BestFirst, run => run.Author, run => run.Goal, run => run.Shape)
+                    .Skip(GetCapacity(key))
+                    .Select(run => run.Id)
             );
         }
 

@@ -53,7 +53,8 @@ internal sealed class CapabilityEmbeddings
     public (int Done, int Total) Progress => (_ranker.Count, _index.Count);
 
     /// <summary>Returns the capabilities to embed next, or an empty list if every capability has a vector.</summary>
-    public IReadOnlyList<Capability> NextBatch() => [.. _queue.NextBatch(_index.Ids.Where(id => !_ranker.Contains(id))).Select(_index.Find).OfType<Capability>()];
+    public IReadOnlyList<Capability> NextBatch() =>
+        [.. _queue.NextBatch(_index.Ids.Where(id => !_ranker.Contains(id))).Select(_index.Find).OfType<Capability>()];
 
     /// <summary>Stores the vectors of a batch. Capabilities that were removed or changed in the meantime are skipped.</summary>
     /// <param name="batch">The capabilities in the batch.</param>

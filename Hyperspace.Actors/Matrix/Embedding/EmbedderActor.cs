@@ -53,7 +53,11 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
         _inFlightQueries++;
         _model
             .EmbedAsync([ModelEmbedder.Truncate(Guard.Redaction.Apply(command.Query))], QueryTimeout)
-            .PipeTo(Self, success: vectors => new QueryEnded(command, vectors[0], null), failure: e => new QueryEnded(command, null, ModelHttp.DescribeFailure(e)));
+            .PipeTo(
+                Self,
+                success: vectors => new QueryEnded(command, vectors[0], null),
+                failure: e => new QueryEnded(command, null, ModelHttp.DescribeFailure(e))
+            );
     }
 
     private void OnQueryEnded(QueryEnded ended)

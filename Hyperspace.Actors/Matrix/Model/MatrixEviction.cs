@@ -44,7 +44,9 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
         if (_lowestRanked is null || _trustVersion != (trust?.Version ?? 0))
         {
             _trustVersion = trust?.Version ?? 0;
-            _lowestRanked = model.OtherAuthors.Select(a => (GetWeight(a), model.GetOutcomeCount(a), a)).Aggregate((one, other) => Compare(one, other) < 0 ? one : other);
+            _lowestRanked = model
+                .OtherAuthors.Select(a => (GetWeight(a), model.GetOutcomeCount(a), a))
+                .Aggregate((one, other) => Compare(one, other) < 0 ? one : other);
         }
 
         if (_lowestRanked is not { } lowestRanked || Compare((GetWeight(author), outcomes, author), lowestRanked) <= 0)

@@ -83,7 +83,8 @@ internal sealed class MatrixModel(string self = "")
     public long Size { get; private set; }
 
     /// <summary>Returns an author's sums for a capability, or empty sums if there are none.</summary>
-    public OutcomeSums Find(string author, string capability) => _authors.TryGetValue(author, out var authorSums) ? authorSums.Find(capability) : OutcomeSums.Empty;
+    public OutcomeSums Find(string author, string capability) =>
+        _authors.TryGetValue(author, out var authorSums) ? authorSums.Find(capability) : OutcomeSums.Empty;
 
     /// <summary>Returns an author's sums, ordered by capability id.</summary>
     public IReadOnlyDictionary<string, OutcomeSums> GetSums(string author) =>
@@ -227,7 +228,8 @@ internal sealed class MatrixModel(string self = "")
         return bytes.ToArray();
     }
 
-    private static bool IsAcceptable(string author, string capability) => capability.Length is > 0 and <= MaxCapabilityIdLength && !IsOfferedBy(author, capability);
+    private static bool IsAcceptable(string author, string capability) =>
+        capability.Length is > 0 and <= MaxCapabilityIdLength && !IsOfferedBy(author, capability);
 
     // Returns null if the author limit is reached. A new author is added to the model when its first sums are set.
     private AuthorSums? GetOrCreateAuthor(string author) =>

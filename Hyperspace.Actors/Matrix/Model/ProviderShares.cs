@@ -49,7 +49,9 @@ internal sealed class ProviderShares(string self)
     public string? FindEvictionCandidate(string id)
     {
         var provider = GetProvider(id);
-        return _others.Count > 0 && _others.Max is var largest && (provider == self || GetCapabilityIds(provider).Count + 1 < largest.Count) ? _ids[largest.Provider].Max : null;
+        return _others.Count > 0 && _others.Max is var largest && (provider == self || GetCapabilityIds(provider).Count + 1 < largest.Count)
+            ? _ids[largest.Provider].Max
+            : null;
     }
 
     private static string GetProvider(string id) => id.IndexOf('/', StringComparison.Ordinal) is >= 0 and var end ? id[..end] : id;

@@ -186,7 +186,11 @@ internal sealed partial class CapabilityIndex
         }
 
         var removed = Find(id)!;
-        foreach (var word in MatrixTerms.Tokenize(SplitIdentifiers($"{removed.Name} {removed.Description} {string.Join(' ', removed.Tags)}")).Distinct(StringComparer.Ordinal))
+        foreach (
+            var word in MatrixTerms
+                .Tokenize(SplitIdentifiers($"{removed.Name} {removed.Description} {string.Join(' ', removed.Tags)}"))
+                .Distinct(StringComparer.Ordinal)
+        )
         {
             if (--CollectionsMarshal.GetValueRefOrAddDefault(_documentFrequencies, word, out _) <= 0)
             {

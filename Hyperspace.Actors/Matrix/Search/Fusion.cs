@@ -35,7 +35,13 @@ internal sealed record Fusion
     private const int DecayInterval = 512;
 
     /// <summary>The state before any outcome has been evaluated.</summary>
-    public static readonly Fusion Initial = new(ImmutableArray.Create(new long[Mixtures.Length]).SetItem(3, InitialCredit).SetItem(MixturesWithoutEmbedder + MixturesWithoutEmbedder + 3, InitialCredit), 0);
+    public static readonly Fusion Initial = new(
+        ImmutableArray
+            .Create(new long[Mixtures.Length])
+            .SetItem(3, InitialCredit)
+            .SetItem(MixturesWithoutEmbedder + MixturesWithoutEmbedder + 3, InitialCredit),
+        0
+    );
 
     private Fusion(ImmutableArray<long> credits, int trials) => (Credits, Trials) = (credits, trials);
 

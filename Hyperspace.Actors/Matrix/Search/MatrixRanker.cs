@@ -161,10 +161,14 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
     private static (double Nearest, double Usual) GetSimilarityBaseline(IReadOnlyList<Scored> embedded) =>
         embedded.Count == 0
             ? (0, 1)
-            : (embedded[0].Score, embedded.Count < CapabilityIndex.MaxHits ? embedded.Sum(s => s.Score) / (embedded.Count + UnrelatedPseudoCount) : embedded[^1].Score);
+            : (
+                embedded[0].Score,
+                embedded.Count < CapabilityIndex.MaxHits ? embedded.Sum(s => s.Score) / (embedded.Count + UnrelatedPseudoCount) : embedded[^1].Score
+            );
 
     // A perfect description match scores 1. If outcomes raise the best hit above 1, all scores are rescaled so that it scores 1.
-    private static double GetMaxScore(IReadOnlyList<RankerScores> ordered, Mixture mixture) => ordered.Count == 0 ? 1 : Math.Max(1, ordered[0].Combine(mixture));
+    private static double GetMaxScore(IReadOnlyList<RankerScores> ordered, Mixture mixture) =>
+        ordered.Count == 0 ? 1 : Math.Max(1, ordered[0].Combine(mixture));
 
     private static double NormalizeScore(double mixed, double maxScore) => Math.Max(0.000001, Math.Round(mixed / maxScore, 6));
 

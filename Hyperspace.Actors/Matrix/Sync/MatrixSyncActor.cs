@@ -100,13 +100,19 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
     // Runs outside the actor, because RPC calls and signature checks are the slow part.
     private async Task SyncAsync(PeerId peer, IActorRef self, CancellationToken cancellationToken)
     {
-        var digests = await _matrix.Ask<MatrixSyncMessages.Digests>(new MatrixSyncMessages.GetDigests(), RequestTimeout, cancellationToken).ConfigureAwait(false);
+        var digests = await _matrix
+            .Ask<MatrixSyncMessages.Digests>(new MatrixSyncMessages.GetDigests(), RequestTimeout, cancellationToken)
+            .ConfigureAwait(false);
         foreach (var request in digests.Requests)
         {
             var offered = (await CallAsync(peer, request, cancellationToken).ConfigureAwait(false)).Keys;
             var missing = (
                 await _matrix
-                    .Ask<MatrixSyncMessages.Missing>(new MatrixSyncMessages.FindMissing([.. offered.Take(MatrixSync.MaxKeys)]), RequestTimeout, cancellationToken)
+                    .Ask<MatrixSyncMessages.Missing>(
+                        new MatrixSyncMessages.FindMissing([.. offered.Take(MatrixSync.MaxKeys)]),
+                        RequestTimeout,
+                        cancellationToken
+                    )
                     .ConfigureAwait(false)
             ).Keys.ToHashSet();
             for (var round = 0; missing.Count > 0 && round < MaxRounds; round++)
@@ -130,7 +136,9 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
 
     private async Task<MatrixSyncReply> CallAsync(PeerId peer, MatrixSyncRequest request, CancellationToken cancellationToken)
     {
-        var bytes = await _services.Rpc.CallUnaryAsync(peer, RpcMethods.MatrixSync, request.ToByteArray(), RequestTimeout, cancellationToken).ConfigureAwait(false);
+        var bytes = await _services
+            .Rpc.CallUnaryAsync(peer, RpcMethods.MatrixSync, request.ToByteArray(), RequestTimeout, cancellationToken)
+            .ConfigureAwait(false);
         return MatrixSyncReply.Parser.ParseFrom(bytes.Span);
     }
 

@@ -127,9 +127,11 @@ internal sealed class RecallPlan(ReplicaPlacement placement)
     {
         var preferenceList = placement.Ring.PreferenceList(vnode).Where(peer => !_failed.Contains(peer)).ToList();
         var first = preferenceList.Take(MemoryLimits.ReplicationFactor).ToList();
-        var eligible = (first.TrueForAll(peer => GetRecordCount(peer, vnode) == 0) && preferenceList.Exists(peer => GetRecordCount(peer, vnode) > 0) ? preferenceList : first).FindAll(peer =>
-            !excluded.Contains(peer)
-        );
+        var eligible = (
+            first.TrueForAll(peer => GetRecordCount(peer, vnode) == 0) && preferenceList.Exists(peer => GetRecordCount(peer, vnode) > 0)
+                ? preferenceList
+                : first
+        ).FindAll(peer => !excluded.Contains(peer));
         var maxCount = eligible.Select(peer => GetRecordCount(peer, vnode)).DefaultIfEmpty().Max();
         return eligible.FindAll(peer => GetRecordCount(peer, vnode) == maxCount);
     }

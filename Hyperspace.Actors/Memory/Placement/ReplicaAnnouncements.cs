@@ -89,7 +89,11 @@ internal static class ReplicaAnnouncements
             return null;
         }
 
-        if (content.Vnodes.Count > MemoryLimits.VnodeCount || content.Addresses.Count > MaxAddresses || content.Vnodes.Any(v => v.Number >= MemoryLimits.VnodeCount))
+        if (
+            content.Vnodes.Count > MemoryLimits.VnodeCount
+            || content.Addresses.Count > MaxAddresses
+            || content.Vnodes.Any(v => v.Number >= MemoryLimits.VnodeCount)
+        )
         {
             return null;
         }
@@ -101,7 +105,11 @@ internal static class ReplicaAnnouncements
         }
 
         var addresses = content.Addresses.Select(text => Multiaddr.TryParse(text, out var address) ? address : null).OfType<Multiaddr>().ToList();
-        return new ReplicaAnnouncement(new ReplicaPeer(envelope.Author, GetAddressRange(addresses), envelope.Time, now, vnodes.ToImmutable()), content.Leaves, addresses);
+        return new ReplicaAnnouncement(
+            new ReplicaPeer(envelope.Author, GetAddressRange(addresses), envelope.Time, now, vnodes.ToImmutable()),
+            content.Leaves,
+            addresses
+        );
     }
 
     /// <summary>Returns the address range of the first public address, or null if no address is public.</summary>

@@ -43,11 +43,16 @@ internal sealed record RingMembership(bool RequiresUptime, ImmutableHashSet<Peer
     /// <summary>Returns the given peers that are ring members, ordered by peer id.</summary>
     public IReadOnlyList<RingMember> SelectMembers(IEnumerable<RingMember> candidates)
     {
-        var members = candidates.Where(candidate => RequiresUptime ? Proven.Contains(candidate.Peer) : !Excluded.Contains(candidate.Peer)).OrderBy(m => m.Peer).ToList();
+        var members = candidates
+            .Where(candidate => RequiresUptime ? Proven.Contains(candidate.Peer) : !Excluded.Contains(candidate.Peer))
+            .OrderBy(m => m.Peer)
+            .ToList();
 
         // In a public network, peers without a public address share one range. Otherwise they could occupy every replica of a vnode. Count ranges instead of
         // peers, so that fake identities without a range cannot outvote real peers.
         var ranges = members.Select(member => member.Range).OfType<string>().Distinct(StringComparer.Ordinal).Count();
-        return RequiresUptime && ranges >= MinProvenPeersToContinue ? members.ConvertAll(member => member with { Range = member.Range ?? NoPublicRange }) : members;
+        return RequiresUptime && ranges >= MinProvenPeersToContinue
+            ? members.ConvertAll(member => member with { Range = member.Range ?? NoPublicRange })
+            : members;
     }
 }

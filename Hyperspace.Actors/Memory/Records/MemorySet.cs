@@ -263,7 +263,12 @@ internal sealed record NoteFilter(ulong Session, IReadOnlyList<ulong> Tags, ulon
 
     /// <summary>Creates a filter from a command's parameters.</summary>
     public static NoteFilter Create(string? sessionId, IReadOnlyList<string>? tags = null, DateTimeOffset? since = null, DateTimeOffset? until = null) =>
-        new(string.IsNullOrEmpty(sessionId) ? 0 : HashName(sessionId), [.. (tags ?? []).Select(HashName)], ToUnixMilliseconds(since), ToUnixMilliseconds(until));
+        new(
+            string.IsNullOrEmpty(sessionId) ? 0 : HashName(sessionId),
+            [.. (tags ?? []).Select(HashName)],
+            ToUnixMilliseconds(since),
+            ToUnixMilliseconds(until)
+        );
 
     /// <summary>Returns the first 8 bytes (big-endian) of the SHA-256 hash of a lowercased name.</summary>
     public static ulong HashName(string name) => BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(name.ToLowerInvariant())));

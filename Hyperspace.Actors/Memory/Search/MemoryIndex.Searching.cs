@@ -211,7 +211,9 @@ internal sealed partial class MemoryIndex
             }
 
             float[] frequencies = [.. postings.Select(termPostings => GetFrequency(termPostings, number))];
-            candidates.Add(new Candidate(note.Id, frequencies, _contextLengths[number], scopeFrequencies, _scopeLengths[entry.Scope], entry.IsQuestion) { Note = note });
+            candidates.Add(
+                new Candidate(note.Id, frequencies, _contextLengths[number], scopeFrequencies, _scopeLengths[entry.Scope], entry.IsQuestion) { Note = note }
+            );
         }
 
         foreach (var (scope, term, count) in CollectionsMarshal.AsSpan(_scopeTermCounts))
@@ -229,7 +231,8 @@ internal sealed partial class MemoryIndex
     private float GetFrequency(List<ArraySegment<ulong>> postings, int number)
     {
         var entry = _entries[number];
-        var frequency = TermPostings.GetFrequency(postings, number) + (entry.Next == None ? 0 : NextNoteWeight * TermPostings.GetFrequency(postings, entry.Next));
+        var frequency =
+            TermPostings.GetFrequency(postings, number) + (entry.Next == None ? 0 : NextNoteWeight * TermPostings.GetFrequency(postings, entry.Next));
         if (entry.Previous != None)
         {
             var previous = _entries[entry.Previous];

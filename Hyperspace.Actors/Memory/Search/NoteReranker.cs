@@ -53,7 +53,11 @@ internal sealed class NoteReranker(TextEmbedder model, TimeProvider time, Action
         var vector = queryEmbedding.IsCompleted ? await queryEmbedding.ConfigureAwait(false) : null;
         return NoteSimilarity.Rerank(
             notes,
-            [.. noteEmbeddings.Select(embedding => vector is not null && embedding.IsCompleted ? NoteSimilarity.GetSimilarity(vector, embedding.Result.OfType<float[]>()) : null)]
+            [
+                .. noteEmbeddings.Select(embedding =>
+                    vector is not null && embedding.IsCompleted ? NoteSimilarity.GetSimilarity(vector, embedding.Result.OfType<float[]>()) : null
+                ),
+            ]
         );
     }
 
@@ -101,7 +105,9 @@ internal sealed class NoteReranker(TextEmbedder model, TimeProvider time, Action
         await _concurrencyLimit.WaitAsync().ConfigureAwait(false);
         try
         {
-            return NoteSimilarity.SplitIntoChunks(note.Content) is { Count: > 0 } parts ? await model.EmbedAsync(parts, EmbedTimeout).ConfigureAwait(false) : [];
+            return NoteSimilarity.SplitIntoChunks(note.Content) is { Count: > 0 } parts
+                ? await model.EmbedAsync(parts, EmbedTimeout).ConfigureAwait(false)
+                : [];
         }
         catch (Exception)
         {

@@ -60,7 +60,9 @@ internal readonly record struct LengthNorm(double DocumentsPerWord)
     /// <summary>Returns the BM25 weight of a term frequency, which grows with diminishing returns.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public double Saturate(float frequency, int length) =>
-        frequency * (Saturation + 1) / (frequency + (Saturation * (1 - LengthNormalization)) + (length * (Saturation * LengthNormalization * DocumentsPerWord)));
+        frequency
+        * (Saturation + 1)
+        / (frequency + (Saturation * (1 - LengthNormalization)) + (length * (Saturation * LengthNormalization * DocumentsPerWord)));
 }
 
 /// <summary>A note that matches a query, with the data needed to score it.</summary>

@@ -213,7 +213,9 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
             new ShardMessages.Changed(
                 _vnode,
                 Content,
-                changes.GroupBy(change => change.Author).ToDictionary(authorChanges => authorChanges.Key, authorChanges => authorChanges.Sum(change => change.Bytes))
+                changes
+                    .GroupBy(change => change.Author)
+                    .ToDictionary(authorChanges => authorChanges.Key, authorChanges => authorChanges.Sum(change => change.Bytes))
             )
         );
 

@@ -51,7 +51,10 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
     {
         _services = services;
         _replicaClient = new ReplicaClient(services.Rpc);
-        (_maintenance, _quota) = (new VnodeMaintenance(services.LocalPeerId, services.Random), new StorageQuota(services.LocalPeerId.ToString(), services.Options));
+        (_maintenance, _quota) = (
+            new VnodeMaintenance(services.LocalPeerId, services.Random),
+            new StorageQuota(services.LocalPeerId.ToString(), services.Options)
+        );
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<ShardStopped>(stopped => _shards.Remove(stopped.Vnode));
         RegisterPeerHandlers();
@@ -264,14 +267,18 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
     }
 
     private byte[] CreateAnnouncement(bool isLeaving) =>
-        ReplicaAnnouncements.Seal(_services.Identity, _maintenance.Contents, _services.Network.ListenAddresses, _services.Clock.Next(), isLeaving).Bytes.ToArray();
+        ReplicaAnnouncements
+            .Seal(_services.Identity, _maintenance.Contents, _services.Network.ListenAddresses, _services.Clock.Next(), isLeaving)
+            .Bytes.ToArray();
 
     private void PublishPlacement() =>
         _services.Current.Value = new Placement.ReplicaPlacement(
             _services.LocalPeerId,
             _ring,
             _services.HostsReplicas
-                ? new ReplicaTable(_table.Replicas.SetItem(_services.LocalPeerId, new ReplicaPeer(_services.LocalPeerId, null, default, default, _maintenance.Contents)))
+                ? new ReplicaTable(
+                    _table.Replicas.SetItem(_services.LocalPeerId, new ReplicaPeer(_services.LocalPeerId, null, default, default, _maintenance.Contents))
+                )
                 : _table
         );
 

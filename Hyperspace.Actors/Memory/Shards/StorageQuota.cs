@@ -49,7 +49,13 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
             .Where(record => record.Scope.Author != self)
             .GroupBy(record => record.Scope.Author)
             .Select(authorRecords =>
-                CheckQuota(authorRecords.Key, authorRecords.Sum(record => (long)record.Envelope.Bytes.Length), authorRecords.Any(record => record is ItemRecord), isReplicaPeer, now)
+                CheckQuota(
+                    authorRecords.Key,
+                    authorRecords.Sum(record => (long)record.Envelope.Bytes.Length),
+                    authorRecords.Any(record => record is ItemRecord),
+                    isReplicaPeer,
+                    now
+                )
             )
             .FirstOrDefault(refusal => refusal is not null);
 
@@ -75,7 +81,10 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
 
         // Check total usage first, so that authors are not classified while there is ample capacity.
         var strangerQuota = (options.MaxBytes / StrangerQuotaDivisor) + reserve;
-        return _totalBytes + additionalBytes > strangerQuota && IsStranger(author) && _bytesByAuthor.Where(used => IsStranger(used.Key)).Sum(used => used.Value) + additionalBytes > strangerQuota
+        return
+            _totalBytes + additionalBytes > strangerQuota
+            && IsStranger(author)
+            && _bytesByAuthor.Where(used => IsStranger(used.Key)).Sum(used => used.Value) + additionalBytes > strangerQuota
             ? new Refusal(
                 ErrorCodes.TooLarge,
                 $"Peer {self} reserves its remaining storage quota for peers that host replicas or have bought quota. "

@@ -54,7 +54,9 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
                     ring.PreferenceList(vnode.Key) is var preferenceList
                     && preferenceList.Count >= MemoryLimits.ReplicationFactor
                     && !preferenceList.Contains(self)
-                    && preferenceList.Take(MemoryLimits.ReplicationFactor).All(peer => table.Replicas.GetValueOrDefault(peer)?.GetContent(vnode.Key) == vnode.Value)
+                    && preferenceList
+                        .Take(MemoryLimits.ReplicationFactor)
+                        .All(peer => table.Replicas.GetValueOrDefault(peer)?.GetContent(vnode.Key) == vnode.Value)
                 )
                 .Select(vnode => (vnode.Key, vnode.Value)),
         ];

@@ -130,7 +130,8 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
     {
         if (_state.Transfers.GetValueOrDefault(command.ChannelId) is { IsFinished: false } transfer && _busy.Add(command.ChannelId))
         {
-            StepAsync(transfer).PipeTo(Self, failure: e => new StepEnded(command.ChannelId, null, null, e is AskTimeoutException ? "No response yet." : e.Message));
+            StepAsync(transfer)
+                .PipeTo(Self, failure: e => new StepEnded(command.ChannelId, null, null, e is AskTimeoutException ? "No response yet." : e.Message));
         }
     }
 

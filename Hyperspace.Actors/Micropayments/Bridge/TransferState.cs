@@ -43,7 +43,10 @@ internal sealed record TransferState
         return channel switch
         {
             _ when known is not null && known.Begun.ToChainId == begin.ToChainId && known.Step != TransferStep.Failed => (null, null),
-            _ when known is { IsFinished: false } => (null, new Refusal(ErrorCodes.Conflict, $"The channel is already being transferred to chain {known.Begun.ToChainId}.")),
+            _ when known is { IsFinished: false } => (
+                null,
+                new Refusal(ErrorCodes.Conflict, $"The channel is already being transferred to chain {known.Begun.ToChainId}.")
+            ),
             null or { PayeePeerId: null } => (
                 null,
                 new Refusal(ErrorCodes.ChannelNotFound, "This peer has no outgoing channel with that ID. Call micropayments.channel.list to list its channels.")
@@ -69,7 +72,10 @@ internal sealed record TransferState
                 null,
                 new Refusal(ErrorCodes.Conflict, "Another channel to this payee is being transferred. Wait for that transfer to finish.")
             ),
-            _ when Open.Count() >= MaxConcurrentTransfers => (null, new Refusal(ErrorCodes.RateLimited, $"Too many channel transfers are in progress (maximum {MaxConcurrentTransfers}). Try again later.")),
+            _ when Open.Count() >= MaxConcurrentTransfers => (
+                null,
+                new Refusal(ErrorCodes.RateLimited, $"Too many channel transfers are in progress (maximum {MaxConcurrentTransfers}). Try again later.")
+            ),
             _ => (new TransferEvents.Begun(begin.ChannelId, channel.ChannelKey, channel.ChainId, begin.ToChainId, now), null),
         };
     }

@@ -33,7 +33,8 @@ internal sealed partial record ChannelListState
         );
 
     /// <summary>Returns the open channels from a payer to this peer.</summary>
-    public IEnumerable<ChannelId> GetOpenChannels(string payer) => Payees.Where(known => known.Value.IsOpen && known.Value.Payer == payer).Select(known => known.Key);
+    public IEnumerable<ChannelId> GetOpenChannels(string payer) =>
+        Payees.Where(known => known.Value.IsOpen && known.Value.Payer == payer).Select(known => known.Key);
 
     /// <summary>Returns all current and past channels from a payer to this peer in a currency, with open channels first.</summary>
     public IEnumerable<ChannelId> GetChannels(string payer, Currency currency) =>
@@ -72,7 +73,10 @@ internal sealed partial record ChannelListState
             _ when record.Amount.IsZero => (null, new Refusal(ErrorCodes.InvalidAmount, "The payment amount must be greater than zero.")),
             { Reference.Length: 0 or > MaxReferenceLength } or { Memo.Length: > ChannelLimits.MaxMemoLength } => (
                 null,
-                new Refusal(ErrorCodes.InvalidParams, $"The reference must be 1 to {MaxReferenceLength} characters long, and the memo at most {ChannelLimits.MaxMemoLength} characters.")
+                new Refusal(
+                    ErrorCodes.InvalidParams,
+                    $"The reference must be 1 to {MaxReferenceLength} characters long, and the memo at most {ChannelLimits.MaxMemoLength} characters."
+                )
             ),
             { Reference: { } reference } when References.TryGetValue((record.Counterparty, reference), out var before) => (before.Amount, before.IsReceived)
             == (record.Amount, record.IsReceived)

@@ -13,7 +13,9 @@ internal sealed partial class ChannelRpc
     private async Task<IMessage> TermsAsync(ChannelTermsQuery query, PayerId caller, CancellationToken cancellationToken)
     {
         if (
-            terms.FirstOrDefault(offered => (query.ChainId == 0 || offered.ChainId == query.ChainId) && (query.Currency.Length == 0 || offered.Currency == query.Currency))
+            terms.FirstOrDefault(offered =>
+                (query.ChainId == 0 || offered.ChainId == query.ChainId) && (query.Currency.Length == 0 || offered.Currency == query.Currency)
+            )
             is not { } found
         )
         {
@@ -31,7 +33,8 @@ internal sealed partial class ChannelRpc
             await AddChannelsAsync(reply, channelsQuery, caller, currency, cancellationToken).ConfigureAwait(false);
         }
 
-        reply.Credit = await AskAsync(channels, new CreditCommands.GetAvailable(caller.Value, currency), cancellationToken).ConfigureAwait(false) is AvailableCredit room
+        reply.Credit = await AskAsync(channels, new CreditCommands.GetAvailable(caller.Value, currency), cancellationToken).ConfigureAwait(false)
+            is AvailableCredit room
             ? new PeerCredit { LimitMicro = room.LimitMicro, RoomMicro = room.AvailableMicro }
             : throw ChannelListUnavailable();
         return reply;
@@ -41,7 +44,13 @@ internal sealed partial class ChannelRpc
     /// Adds the request statuses and channels that may be missing from the payer's journal. Requests are resolved first, so that the reported channel balances
     /// include their cost.
     /// </summary>
-    private async Task AddChannelsAsync(ChannelTermsReply reply, ChannelsQuery channelsQuery, PayerId caller, Currency currency, CancellationToken cancellationToken)
+    private async Task AddChannelsAsync(
+        ChannelTermsReply reply,
+        ChannelsQuery channelsQuery,
+        PayerId caller,
+        Currency currency,
+        CancellationToken cancellationToken
+    )
     {
         foreach (var request in channelsQuery.Requests.Take(ChannelLimits.MaxRequestsQueried))
         {

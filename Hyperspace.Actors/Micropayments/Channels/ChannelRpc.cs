@@ -146,7 +146,10 @@ internal sealed partial class ChannelRpc(
         var id = ParseChannelId(payment.Voucher.ChannelId);
         if (payment.RequestId.Length == 0)
         {
-            return Reply(payment, await AskAsync(new PayeeChannelCommands.AddToBalance(id, caller, payment.Voucher), CancellationToken.None).ConfigureAwait(false));
+            return Reply(
+                payment,
+                await AskAsync(new PayeeChannelCommands.AddToBalance(id, caller, payment.Voucher), CancellationToken.None).ConfigureAwait(false)
+            );
         }
 
         if (payment.AmountMicro == 0)
@@ -169,7 +172,10 @@ internal sealed partial class ChannelRpc(
     }
 
     private async Task<IMessage> TopUpAsync(TopUpChannel request, PayerId caller, CancellationToken cancellationToken) =>
-        Reply(await AskAsync(new PayeeChannelCommands.TopUp(ParseChannelId(request.ChannelId), caller, request.DepositMicro), cancellationToken).ConfigureAwait(false));
+        Reply(
+            await AskAsync(new PayeeChannelCommands.TopUp(ParseChannelId(request.ChannelId), caller, request.DepositMicro), cancellationToken)
+                .ConfigureAwait(false)
+        );
 
     private async Task<IMessage> CloseAsync(CloseChannel request, PayerId caller, CancellationToken cancellationToken) =>
         request.Voucher is { } final

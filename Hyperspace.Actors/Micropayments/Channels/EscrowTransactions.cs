@@ -156,5 +156,8 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
         wallet.SignDigest(authorization.ReceiveDigest(new TokenDomain(chain.Token.Name, chain.Token.Version, chain.ChainId, chain.Token.Address.Span)));
 
     private static Refusal NotConfigured(ChannelTerms terms) =>
-        new(ErrorCodes.ChannelRefused, $"This peer is not configured for that escrow and token on chain {terms.ChainId}. Restart the peer with that chain configured.");
+        new(
+            ErrorCodes.ChannelRefused,
+            $"This peer is not configured for that escrow and token on chain {terms.ChainId}. Restart the peer with that chain configured."
+        );
 }

@@ -20,7 +20,8 @@ internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Te
 {
     /// <summary>Returns this peer's terms for a channel's token, escrow and chain, or the preferred terms if none match.</summary>
     public PaymentTerms GetMatchingTerms(ChannelTerms terms) =>
-        Terms.FirstOrDefault(offered => offered.Token.Equals(terms.Token) && offered.Escrow.Equals(terms.Escrow) && offered.ChainId == terms.ChainId) ?? Terms[0];
+        Terms.FirstOrDefault(offered => offered.Token.Equals(terms.Token) && offered.Escrow.Equals(terms.Escrow) && offered.ChainId == terms.ChainId)
+        ?? Terms[0];
 }
 
 /// <summary>
@@ -172,7 +173,11 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
             decision.Event,
             () => sender.Tell(reply),
             refusal =>
-                sender.Tell(reply is VoucherAccepted && refusal is Refusal { } failure ? new VoucherRefused(State.ChannelId, failure.Code, failure.Message, null) : refusal)
+                sender.Tell(
+                    reply is VoucherAccepted && refusal is Refusal { } failure
+                        ? new VoucherRefused(State.ChannelId, failure.Code, failure.Message, null)
+                        : refusal
+                )
         );
     }
 
@@ -210,7 +215,10 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         else if (_waiters is { Count: >= ChannelLimits.MaxWaitingStreams })
         {
             Sender.Tell(
-                new Refusal(ErrorCodes.RateLimited, $"Too many streams are waiting for vouchers on this channel (maximum {ChannelLimits.MaxWaitingStreams}). Try again later.")
+                new Refusal(
+                    ErrorCodes.RateLimited,
+                    $"Too many streams are waiting for vouchers on this channel (maximum {ChannelLimits.MaxWaitingStreams}). Try again later."
+                )
             );
         }
         else

@@ -259,7 +259,8 @@ internal sealed partial record PayeeChannelState
             _ when terms.Currency != localTerms.Currency => $"Unsupported currency: this peer accepts {localTerms.Currency}.",
             _ when terms.DepositMicro == 0 => "The deposit must be greater than zero.",
             _ when escrow is not null => null,
-            _ when open.RequiresEscrow => "The escrow has no channel with this ID. Open the channel in the escrow first, and wait for the transaction to be confirmed.",
+            _ when open.RequiresEscrow =>
+                "The escrow has no channel with this ID. Open the channel in the escrow first, and wait for the transaction to be confirmed.",
             _ when terms.DepositMicro > Amount.MaxMicroUnits => "The deposit exceeds the maximum amount.",
             _ => null,
         };

@@ -26,7 +26,13 @@ internal sealed partial record PayeeChannelState
         {
             // A payment at one price cannot be reused for a more expensive call.
             return !before.IsVoided && before.CumulativeMicro == cumulative && accept.Price.MicroUnits <= before.PriceMicro
-                ? new PayeeDecision(null, CreateAcceptedReply(accept.RequestId, repeated: true, before.IsDelivered) with { WasPaidBeforeRecovery = !before.IsPaidSinceRecovery })
+                ? new PayeeDecision(
+                    null,
+                    CreateAcceptedReply(accept.RequestId, repeated: true, before.IsDelivered) with
+                    {
+                        WasPaidBeforeRecovery = !before.IsPaidSinceRecovery,
+                    }
+                )
                 : RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.Conflict,
@@ -123,7 +129,11 @@ internal sealed partial record PayeeChannelState
         {
             return !before.IsVoided && spend.Amount.MicroUnits == before.PriceMicro
                 ? new PayeeDecision(null, CreateAcceptedReply(spend.RequestId, repeated: true, before.IsDelivered))
-                : RefuseVoucher(spend.RequestId, ErrorCodes.Conflict, "This request was already paid with a different amount, or was voided. Use a new request ID.");
+                : RefuseVoucher(
+                    spend.RequestId,
+                    ErrorCodes.Conflict,
+                    "This request was already paid with a different amount, or was voided. Use a new request ID."
+                );
         }
 
         if (RefuseIfClosed(spend.RequestId) is { } ended)
@@ -188,7 +198,10 @@ internal sealed partial record PayeeChannelState
 
         if (VoidedSinceVoucher >= ChannelLimits.MaxVoidedPerVoucher)
         {
-            return Refuse(ErrorCodes.RateLimited, $"Too many unpaid requests ({VoidedSinceVoucher}) were queried since the last voucher. Pay for a request first.");
+            return Refuse(
+                ErrorCodes.RateLimited,
+                $"Too many unpaid requests ({VoidedSinceVoucher}) were queried since the last voucher. Pay for a request first."
+            );
         }
 
         var voided = new PayeeChannelEvents.Voided(resolve.RequestId);
@@ -198,7 +211,8 @@ internal sealed partial record PayeeChannelState
     private PayeeDecision? Validate(string requestId, Amount price, string? memo) =>
         requestId.Length is 0 or > ChannelLimits.MaxRequestIdLength
             ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestIdLength} characters long.")
-        : memo?.Length > ChannelLimits.MaxMemoLength ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemoLength} characters long.")
+        : memo?.Length > ChannelLimits.MaxMemoLength
+            ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemoLength} characters long.")
         : price.Currency != Currency
             ? RefuseVoucher(
                 requestId,

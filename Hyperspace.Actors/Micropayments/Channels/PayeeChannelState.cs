@@ -28,7 +28,9 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
             _isSigned = value is null
                 ? null
                 : new(() =>
-                    VerifierFactory is { } factory ? factory(ChannelIds.ToBytes(ChannelId), value) : new VoucherVerifier(ChannelIds.ToBytes(ChannelId), value).IsSigned
+                    VerifierFactory is { } factory
+                        ? factory(ChannelIds.ToBytes(ChannelId), value)
+                        : new VoucherVerifier(ChannelIds.ToBytes(ChannelId), value).IsSigned
                 );
         }
     }

@@ -16,7 +16,12 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
     /// Requests the payee's payment terms for a chain, or its preferred terms if the chain ID is 0. If a channels query is specified, the reply also includes
     /// this peer's channels.
     /// </summary>
-    public Task<(ChannelTermsReply? Reply, string? Failure)> GetTermsAsync(string payeePeerId, string currency, ulong chainId, ChannelsQuery? channels = null) =>
+    public Task<(ChannelTermsReply? Reply, string? Failure)> GetTermsAsync(
+        string payeePeerId,
+        string currency,
+        ulong chainId,
+        ChannelsQuery? channels = null
+    ) =>
         CallAsync(
             payeePeerId,
             RpcMethods.ChannelTerms,

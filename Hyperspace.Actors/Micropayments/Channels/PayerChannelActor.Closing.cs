@@ -182,7 +182,10 @@ internal sealed partial class PayerChannelActor
             reply switch
             {
                 null => new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. Try again. {response.Response.Failure}"),
-                { RefusedCode.Length: > 0 } => new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to close the channel: {Truncate(reply.RefusedMessage)}"),
+                { RefusedCode.Length: > 0 } => new Refusal(
+                    ErrorCodes.ChannelRefused,
+                    $"The payee refused to close the channel: {Truncate(reply.RefusedMessage)}"
+                ),
 
                 // The close is pending on chain. Reply now, and poll the payee until the close is final.
                 _ => View() with { Phase = ChannelPhase.Closing },
@@ -254,7 +257,10 @@ internal sealed partial class PayerChannelActor
         ReplyToAll(
             _closeWaiters,
             response.Reply is null
-                ? new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. The request will be retried automatically. {response.Failure}")
+                ? new Refusal(
+                    ErrorCodes.PeerUnreachable,
+                    $"Could not reach the payee to close the channel. The request will be retried automatically. {response.Failure}"
+                )
                 : State.ToView()
         );
         ScheduleRetry(new RetryClose());

@@ -136,7 +136,8 @@ internal sealed partial class PayerChannelActor
         }
 
         // Any failure leaves the outcome unknown, so the query is retried.
-        QueryPayeeAsync(State.Payee, ChannelIds.Compute(terms), requestId, sessionId).PipeTo(Self, failure: _ => new RequestStatus(requestId, null, sessionId));
+        QueryPayeeAsync(State.Payee, ChannelIds.Compute(terms), requestId, sessionId)
+            .PipeTo(Self, failure: _ => new RequestStatus(requestId, null, sessionId));
     }
 
     private async Task<RequestStatus> QueryPayeeAsync(string payee, byte[] channelId, string requestId, SessionId? sessionId) =>
@@ -169,7 +170,11 @@ internal sealed partial class PayerChannelActor
         {
             if (resolved.HeldMicro > 0)
             {
-                Log.Warning("Inconsistent spending reported by the payee of {0}: {1} micro-units, which is more than it reported before", PersistenceId, resolved.HeldMicro);
+                Log.Warning(
+                    "Inconsistent spending reported by the payee of {0}: {1} micro-units, which is more than it reported before",
+                    PersistenceId,
+                    resolved.HeldMicro
+                );
             }
 
             if (!resolved.Accepted || status.PayeeStanding.RequestRefund.IsEmpty)

@@ -34,7 +34,9 @@ internal sealed partial class PayerChannelActor
             }
             else if (_postponed.Count >= ChannelLimits.MaxWaiting)
             {
-                Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many commands are queued for this payee (maximum {ChannelLimits.MaxWaiting}). Try again later."));
+                Sender.Tell(
+                    new Refusal(ErrorCodes.RateLimited, $"Too many commands are queued for this payee (maximum {ChannelLimits.MaxWaiting}). Try again later.")
+                );
             }
             else
             {

@@ -144,7 +144,12 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
             default:
                 if (!_waiting.TryAdd(pay, sender))
                 {
-                    sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many payments are queued for this payee (maximum {ChannelLimits.MaxWaiting}). Try again later."));
+                    sender.Tell(
+                        new Refusal(
+                            ErrorCodes.RateLimited,
+                            $"Too many payments are queued for this payee (maximum {ChannelLimits.MaxWaiting}). Try again later."
+                        )
+                    );
                     return;
                 }
 
@@ -210,7 +215,9 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
                             pay.RequestId,
                             new VoucherTimeout(_payer.Timeouts.MinBackoff)
                             {
-                                Due = _payer.Time.GetTimestamp() + ToTimestampTicks(pay.IsStream ? _payer.Timeouts.StreamTimeout : _payer.Timeouts.InFlightTimeout),
+                                Due =
+                                    _payer.Time.GetTimestamp()
+                                    + ToTimestampTicks(pay.IsStream ? _payer.Timeouts.StreamTimeout : _payer.Timeouts.InFlightTimeout),
                             }
                         );
                         StartSweeping();

@@ -114,7 +114,8 @@ internal static class PayerChannelJournal
     private static Journal.RefundAwaited ToMessage(PayerChannelEvents.RefundAwaited e) =>
         new() { RequestId = e.RequestId, SessionId = e.SessionId?.Value ?? "" };
 
-    private static PayerChannelEvents.RefundAwaited ToRecord(Journal.RefundAwaited m) => new(m.RequestId, SessionId.FromNullable(ChannelJournal.NullIfEmpty(m.SessionId)));
+    private static PayerChannelEvents.RefundAwaited ToRecord(Journal.RefundAwaited m) =>
+        new(m.RequestId, SessionId.FromNullable(ChannelJournal.NullIfEmpty(m.SessionId)));
 
     private static Journal.PayerSnapshot ToMessage(PayerChannelSnapshot snapshot)
     {

@@ -76,10 +76,7 @@ internal sealed partial record PayerChannelState
         topUp switch
         {
             _ when !IsOpenChannel(topUp.ChannelId) || IsClosing => (null, NotOpen),
-            _ when topUp.DepositMicro > Amount.MaxMicroUnits => (
-                null,
-                new Refusal(ErrorCodes.InvalidAmount, "The deposit exceeds the maximum amount.")
-            ),
+            _ when topUp.DepositMicro > Amount.MaxMicroUnits => (null, new Refusal(ErrorCodes.InvalidAmount, "The deposit exceeds the maximum amount.")),
             { ExpectedDepositMicro: { } from } when ToppingUpMicro == 0 && from != DepositMicro => (
                 null,
                 new Refusal(ErrorCodes.Conflict, $"The deposit was increased to {ToAmount(DepositMicro)} by another top-up. Try again if that is not enough.")
@@ -98,7 +95,10 @@ internal sealed partial record PayerChannelState
     public (PayerChannelEvents.ClosingBegun? Event, Refusal? Refusal) Decide(PayerChannelCommands.Close close) =>
         IsOpenChannel(close.ChannelId)
             ? ToppingUpMicro > 0
-                ? (null, new Refusal(ErrorCodes.Conflict, $"A top-up to {ToAmount(ToppingUpMicro)} is in progress. Close the channel after the top-up completes."))
+                ? (
+                    null,
+                    new Refusal(ErrorCodes.Conflict, $"A top-up to {ToAmount(ToppingUpMicro)} is in progress. Close the channel after the top-up completes.")
+                )
                 : (IsClosing ? null : new PayerChannelEvents.ClosingBegun(), null)
             : (null, NotOpen);
 
@@ -109,7 +109,8 @@ internal sealed partial record PayerChannelState
     public ulong GetFinalMicro(ulong requiredMicro, ulong callRefundsMicro = 0) => CurrentChannel.GetFinalMicro(requiredMicro, callRefundsMicro);
 
     /// <summary>The current channel, in the form in which it is stored after being replaced.</summary>
-    public EarlierChannel CurrentChannel => new(Terms!, SignedMicro, AcceptedMicro, Vouchers, DepositMicro, Funded: Funded) { CallRefundsMicro = CallRefundsMicro };
+    public EarlierChannel CurrentChannel =>
+        new(Terms!, SignedMicro, AcceptedMicro, Vouchers, DepositMicro, Funded: Funded) { CallRefundsMicro = CallRefundsMicro };
 
     /// <summary>Returns the replaced but unclosed channel with the specified ID, or null if there is none.</summary>
     public EarlierChannel? FindReplaced(ChannelId channelId) =>
@@ -127,10 +128,13 @@ internal sealed partial record PayerChannelState
 
     /// <summary>Returns the event that closes the current channel, or null if the payee's status is not a valid report that the channel is closed.</summary>
     public PayerChannelEvents.Closed? DecideClosed(ChannelStanding standing) =>
-        Terms is not null && CurrentChannel.IsValidClose(standing) ? new PayerChannelEvents.Closed(standing.SettledMicro, DepositMicro - standing.SettledMicro) : null;
+        Terms is not null && CurrentChannel.IsValidClose(standing)
+            ? new PayerChannelEvents.Closed(standing.SettledMicro, DepositMicro - standing.SettledMicro)
+            : null;
 
     /// <summary>Returns whether a channel is open and, if an ID is specified, has that ID.</summary>
-    public bool IsOpenChannel(ChannelId? channelId) => IsOpen && Terms is not null && (channelId is null || channelId == ChannelIds.ToId(ChannelIds.Compute(Terms)));
+    public bool IsOpenChannel(ChannelId? channelId) =>
+        IsOpen && Terms is not null && (channelId is null || channelId == ChannelIds.ToId(ChannelIds.Compute(Terms)));
 
     public static Refusal NotOpen { get; } = new(ErrorCodes.ChannelNotFound, "The channel is not open. List the existing channels, or open a channel first.");
 }

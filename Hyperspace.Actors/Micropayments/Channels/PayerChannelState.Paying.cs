@@ -87,7 +87,10 @@ internal sealed partial record PayerChannelState
 
         return !InFlight.IsEmpty ? new PayDecision.Wait()
             : pay.IsDepositOnly
-                ? Refuse(ErrorCodes.PaymentOverDeposit, $"The channel has only {ToAmount(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel.")
+                ? Refuse(
+                    ErrorCodes.PaymentOverDeposit,
+                    $"The channel has only {ToAmount(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel."
+                )
             : new PayDecision.QueryCredit();
     }
 
@@ -127,7 +130,9 @@ internal sealed partial record PayerChannelState
         }
 
         var increase = Math.Min(Math.Max(missing, depositMicro), credit.RoomMicro);
-        return isTopUp ? (new PayerChannelEvents.TopUpBegun(Math.Min(DepositMicro + increase, Amount.MaxMicroUnits)), null) : (Propose(pay, payer, random, increase), null);
+        return isTopUp
+            ? (new PayerChannelEvents.TopUpBegun(Math.Min(DepositMicro + increase, Amount.MaxMicroUnits)), null)
+            : (Propose(pay, payer, random, increase), null);
     }
 
     /// <summary>
@@ -137,7 +142,11 @@ internal sealed partial record PayerChannelState
     public (ChannelTerms Terms, ulong PriceMicro, ulong CumulativeMicro)? FindVoucher(string requestId) =>
         InFlight.TryGetValue(requestId, out var inFlight) ? (Terms!, inFlight.PriceMicro, inFlight.CumulativeMicro)
         : Requests.TryGet(requestId, out var resolved) && resolved.Accepted
-            ? (resolved.ChannelIndex < EarlierChannels.Count ? EarlierChannels[resolved.ChannelIndex].Terms : Terms!, resolved.PriceMicro, resolved.CumulativeMicro)
+            ? (
+                resolved.ChannelIndex < EarlierChannels.Count ? EarlierChannels[resolved.ChannelIndex].Terms : Terms!,
+                resolved.PriceMicro,
+                resolved.CumulativeMicro
+            )
         : null;
 
     /// <summary>Returns the outcome of a request from the payer's records, or null if the payee must be queried.</summary>
@@ -148,7 +157,11 @@ internal sealed partial record PayerChannelState
             return null;
         }
 
-        return Requests.TryGet(requestId, out var resolved) ? CreateStatus(requestId, resolved.Accepted, resolved.CostMicro) with { Refunded = ToAmount(resolved.RefundedMicro) }
+        return Requests.TryGet(requestId, out var resolved)
+                ? CreateStatus(requestId, resolved.Accepted, resolved.CostMicro) with
+                {
+                    Refunded = ToAmount(resolved.RefundedMicro),
+                }
             : Requests.HasEvicted ? null
             : CreateStatus(requestId, accepted: false, 0);
     }
@@ -201,7 +214,10 @@ internal sealed partial record PayerChannelState
         {
             return (
                 null,
-                new Refusal(ErrorCodes.ChannelRefused, "No more vouchers can be signed for this channel, because it is closing or its payee has reported inconsistent amounts.")
+                new Refusal(
+                    ErrorCodes.ChannelRefused,
+                    "No more vouchers can be signed for this channel, because it is closing or its payee has reported inconsistent amounts."
+                )
             );
         }
 
@@ -211,7 +227,8 @@ internal sealed partial record PayerChannelState
                 null,
                 new Refusal(
                     ErrorCodes.PaymentOverDeposit,
-                    $"The stream needs {raise.Increment} more, but the channel has only {ToAmount(DepositMicro - Math.Min(committed, DepositMicro))} remaining. "
+                    $"The stream needs {raise.Increment} more, but the channel has only "
+                        + $"{ToAmount(DepositMicro - Math.Min(committed, DepositMicro))} remaining. "
                         + $"Top up the channel before starting a stream of this length."
                 )
             )
@@ -262,12 +279,13 @@ internal sealed partial record PayerChannelState
     private Refusal InsufficientCredit(PayerChannelCommands.Pay pay, PeerCredit credit)
     {
         var remaining = IsOpen && DepositMicro > AcceptedMicro ? DepositMicro - AcceptedMicro : 0;
-        var replaced = EarlierChannels.Where((used, index) => IsReplaced(index) && !used.Funded)
+        var replaced = EarlierChannels
+            .Where((used, index) => IsReplaced(index) && !used.Funded)
             .Aggregate(0UL, (sum, used) => sum + used.DepositMicro - Math.Min(used.AcceptedMicro, used.DepositMicro));
         return new Refusal(
             ErrorCodes.PaymentOverDeposit,
-            $"Insufficient credit: the request costs {pay.Price}, the open channel has {ToAmount(remaining)} remaining, and {ToAmount(credit.RoomMicro)} of the "
-                + $"payee's {ToAmount(credit.LimitMicro)} credit limit is available. "
+            $"Insufficient credit: the request costs {pay.Price}, the open channel has {ToAmount(remaining)} remaining, and "
+                + $"{ToAmount(credit.RoomMicro)} of the payee's {ToAmount(credit.LimitMicro)} credit limit is available. "
                 + (replaced > 0 ? $"Close the replaced channels to release {ToAmount(replaced)} of unused credit. Alternatively, pay" : "Pay")
                 + " the outstanding debt and have the payee record it (ledger received), request a higher limit (ledger limit), or use another provider."
         );

@@ -118,11 +118,14 @@ internal sealed partial record PayerChannelState
         }
 
         var known = AcceptedMicro + (standing.RequestPaid ? InFlightMicro : 0);
-        return standing.SpentMicro > known ? new ChannelBatch([.. GetMissingPayments("", RecoveredMemo, standing.Highest, standing.SpentMicro - known, 0)]) : null;
+        return standing.SpentMicro > known
+            ? new ChannelBatch([.. GetMissingPayments("", RecoveredMemo, standing.Highest, standing.SpentMicro - known, 0)])
+            : null;
     }
 
     /// <summary>Returns whether a newer channel has replaced the reported channel, so that no payment depends on it.</summary>
-    public bool IsEarlier(ProvenChannel reported) => EarlierChannels.Exists(used => reported.Standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(used.Terms)));
+    public bool IsEarlier(ProvenChannel reported) =>
+        EarlierChannels.Exists(used => reported.Standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(used.Terms)));
 
     private EarlierChannel? FindChannel(ByteString channelId) =>
         Terms is not null && channelId.Span.SequenceEqual(ChannelIds.Compute(Terms))

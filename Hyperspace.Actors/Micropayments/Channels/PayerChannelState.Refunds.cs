@@ -74,7 +74,8 @@ internal sealed partial record PayerChannelState
 
     private ChannelTerms? GetTerms(PayerRequest paid) => paid.ChannelIndex < EarlierChannels.Count ? EarlierChannels[paid.ChannelIndex].Terms : Terms;
 
-    private bool IsEarlier(PayerRequest paid) => paid.ChannelIndex < EarlierChannels.Count && (EarlierChannels[paid.ChannelIndex].IsClosed || IsReplaced(paid.ChannelIndex));
+    private bool IsEarlier(PayerRequest paid) =>
+        paid.ChannelIndex < EarlierChannels.Count && (EarlierChannels[paid.ChannelIndex].IsClosed || IsReplaced(paid.ChannelIndex));
 
     private PayerChannelState ApplyRefund(PayerChannelEvents.Refunded refunded, PayerRequest failed)
     {

@@ -122,7 +122,13 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
                 LastPaid = e.Accepted && inFlight.SessionId is not null ? AppendLastPaid(new(e.RequestId, inFlight.SessionId)) : LastPaid,
                 Requests = Requests.With(
                     e.RequestId,
-                    new PayerRequest(inFlight.PriceMicro, inFlight.CumulativeMicro, e.Accepted, EarlierChannels.Count, inFlight.PriceMicro - GetCost(e, inFlight))
+                    new PayerRequest(
+                        inFlight.PriceMicro,
+                        inFlight.CumulativeMicro,
+                        e.Accepted,
+                        EarlierChannels.Count,
+                        inFlight.PriceMicro - GetCost(e, inFlight)
+                    )
                 ),
             },
             PayerChannelEvents.Refunded e when Requests.TryGet(e.RequestId, out var failed) => ApplyRefund(e, failed),
@@ -140,11 +146,11 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
                 Funded = false,
                 DepositMicro = 0,
             },
-            PayerChannelEvents.EarlierClosed e when EarlierChannels.FindIndex(used => ChannelIds.ToId(ChannelIds.Compute(used.Terms)) == e.ChannelId) is var index and >= 0 =>
-                this with
-                {
-                    EarlierChannels = EarlierChannels.SetItem(index, EarlierChannels[index] with { IsClosed = true, SettledMicro = e.SettledMicro }),
-                },
+            PayerChannelEvents.EarlierClosed e
+                when EarlierChannels.FindIndex(used => ChannelIds.ToId(ChannelIds.Compute(used.Terms)) == e.ChannelId) is var index and >= 0 => this with
+            {
+                EarlierChannels = EarlierChannels.SetItem(index, EarlierChannels[index] with { IsClosed = true, SettledMicro = e.SettledMicro }),
+            },
             ChannelBatch batch => batch.Events.Aggregate(this, (state, e) => state.Apply(e)),
             _ => throw new ArgumentException($"Unexpected event {evt.GetType().Name} for the current state of a payer channel.", nameof(evt)),
         };

@@ -47,12 +47,17 @@ internal sealed partial class ChargeActor
         var reply = await chain.Ask<object>(ChargeSettlement.CreateIntent(payment), _times.SubmitTimeout);
         if (reply is ChainIntentView { Status: ChainIntentStatus.Pending })
         {
-            reply = await chain.Ask<object>(new ChainCommands.Await(payment.IntentId, _times.ConfirmationTimeout), _times.ConfirmationTimeout + _times.SubmitTimeout);
+            reply = await chain.Ask<object>(
+                new ChainCommands.Await(payment.IntentId, _times.ConfirmationTimeout),
+                _times.ConfirmationTimeout + _times.SubmitTimeout
+            );
         }
 
         return reply is ChainIntentView view
             ? view
-            : throw new InvalidOperationException(reply is Refusal refusal ? refusal.Message : $"Unexpected reply from the chain actor: {reply.GetType().Name}.");
+            : throw new InvalidOperationException(
+                reply is Refusal refusal ? refusal.Message : $"Unexpected reply from the chain actor: {reply.GetType().Name}."
+            );
     }
 
     private void OnSettlement(SettlementProgress progress)

@@ -262,7 +262,11 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// Returns a retry event for each failed settlement whose authorization is still valid. Called when a payer with a debt sends another request.
     /// </summary>
     public IReadOnlyList<ChargeEvents.Retried> GetRetries(DateTimeOffset now) =>
-        [.. Payments.Where(p => p.Value.Settlement == SettlementStatus.Failed && GetRemainingValidity(p.Value, now) > ClockSkew).Select(p => new ChargeEvents.Retried(p.Key))];
+        [
+            .. Payments
+                .Where(p => p.Value.Settlement == SettlementStatus.Failed && GetRemainingValidity(p.Value, now) > ClockSkew)
+                .Select(p => new ChargeEvents.Retried(p.Key)),
+        ];
 
     /// <summary>
     /// Returns the payments to settle now. All served payments are due if their total reaches the threshold. Otherwise, only payments that are old enough or
@@ -329,7 +333,9 @@ internal sealed record ChargeState(PayerKey PayerKey)
                     RefundedMicro = RefundedMicro + Payments[e.PaymentId].Micro,
                     UncoveredRefundTimes = IsRefundCovered(Payments[e.PaymentId].Micro)
                         ? UncoveredRefundTimes
-                        : UncoveredRefundTimes.Add(e.At.ToUnixTimeMilliseconds()).RemoveRange(0, Math.Max(0, UncoveredRefundTimes.Count + 1 - ChannelLimits.RefundsPerWindow)),
+                        : UncoveredRefundTimes
+                            .Add(e.At.ToUnixTimeMilliseconds())
+                            .RemoveRange(0, Math.Max(0, UncoveredRefundTimes.Count + 1 - ChannelLimits.RefundsPerWindow)),
                 };
             case ChargeEvents.Settled e:
                 return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Settled }).RemoveUnsettled(Payments[e.PaymentId].Authorization) with

@@ -93,7 +93,12 @@ internal sealed class ChargeVerifier(
                             .ToHeader()
                     ),
             ],
-            new X402PaymentRequired(GetUrl(route), route.Description, error, [.. GetChains(route.Price.Currency).Select(chain => CreateRequirements(chain, units))])
+            new X402PaymentRequired(
+                GetUrl(route),
+                route.Description,
+                error,
+                [.. GetChains(route.Price.Currency).Select(chain => CreateRequirements(chain, units))]
+            )
         );
     }
 
@@ -139,7 +144,9 @@ internal sealed class ChargeVerifier(
             || challenge.Request != EncodeRequest(target.Chain, route.Price.MicroUnits)
         )
         {
-            return Reject(PaymentProblem.InvalidChallenge("The price or payment method has changed since the challenge was issued. Use the challenge in this response."));
+            return Reject(
+                PaymentProblem.InvalidChallenge("The price or payment method has changed since the challenge was issued. Use the challenge in this response.")
+            );
         }
 
         if (EvmCharge.ReadPayload(credential.Payload) is not { } transfer)
@@ -152,7 +159,10 @@ internal sealed class ChargeVerifier(
             );
         }
 
-        if (credential.Source is { } source && !source.Equals(EvmText.FormatSource(chainId, transfer.Authorization.From.Span), StringComparison.OrdinalIgnoreCase))
+        if (
+            credential.Source is { } source
+            && !source.Equals(EvmText.FormatSource(chainId, transfer.Authorization.From.Span), StringComparison.OrdinalIgnoreCase)
+        )
         {
             return Reject(PaymentProblem.NotVerified("The credential's source does not match the signing address."));
         }
@@ -196,7 +206,9 @@ internal sealed class ChargeVerifier(
             !_chains.TryGetValue(payment.Accepted.ChainId, out var target)
             || target.Chain.Token.Currency != route.Price.Currency.Code
             || !payment.Accepted.Equals(CreateRequirements(target.Chain, route.Price.MicroUnits))
-            ? Reject(PaymentProblem.InvalidChallenge("The 'accepted' requirements do not match any offered payment option. Choose an option from this response."))
+            ? Reject(
+                PaymentProblem.InvalidChallenge("The 'accepted' requirements do not match any offered payment option. Choose an option from this response.")
+            )
             : Verify(payment.Transfer, target, route, PaymentProtocol.X402);
     }
 
@@ -213,7 +225,9 @@ internal sealed class ChargeVerifier(
             );
         }
 
-        var target = _chains.Values.FirstOrDefault(c => X402Version1.GetNetworkName(c.Chain.ChainId) == network && c.Chain.Token.Currency == route.Price.Currency.Code);
+        var target = _chains.Values.FirstOrDefault(c =>
+            X402Version1.GetNetworkName(c.Chain.ChainId) == network && c.Chain.Token.Currency == route.Price.Currency.Code
+        );
         return target.Chain is null
             ? Reject(PaymentProblem.InvalidChallenge("The network is not one of the offered payment options. Choose an option from this response."))
             : Verify(transfer, target, route, PaymentProtocol.X402Version1);
@@ -241,12 +255,12 @@ internal sealed class ChargeVerifier(
                 PaymentProblem.NotVerified("The authorization's recipient does not match the requested address.")
             ),
             _ when authorization.Value != route.Price.MicroUnits => Reject(
-                PaymentProblem.Insufficient(
-                    $"The authorization is for {authorization.Value} token units, but the price is exactly {route.Price.MicroUnits}."
-                )
+                PaymentProblem.Insufficient($"The authorization is for {authorization.Value} token units, but the price is exactly {route.Price.MicroUnits}.")
             ),
             _ when authorization.ValidAfter > maxValidAfter => Reject(
-                PaymentProblem.NotVerified($"The authorization becomes valid more than {ChargeState.MaxStartDelay.TotalMinutes:0} minutes from now. Check the client's clock.")
+                PaymentProblem.NotVerified(
+                    $"The authorization becomes valid more than {ChargeState.MaxStartDelay.TotalMinutes:0} minutes from now. Check the client's clock."
+                )
             ),
             _ when !authorization.IsSigned(target.Domain, transfer.Signature.Span) => Reject(
                 PaymentProblem.NotVerified(

@@ -156,7 +156,10 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             success: reply => new FetchEnded(key, reply, null),
             failure: e => new FetchEnded(
                 key,
-                new Refusal(ErrorCodes.Internal, "The fetch failed because of an internal error. See the log for details. Retry with the same idempotency key."),
+                new Refusal(
+                    ErrorCodes.Internal,
+                    "The fetch failed because of an internal error. See the log for details. Retry with the same idempotency key."
+                ),
                 e
             )
         );
@@ -259,7 +262,9 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             try
             {
                 if (
-                    await GetOutcomeAsync(authorization, hasExpired: now >= authorization.ExpiresAt + _times.ExpiryGracePeriod, deadline.Token).ConfigureAwait(false) is { } evt
+                    await GetOutcomeAsync(authorization, hasExpired: now >= authorization.ExpiresAt + _times.ExpiryGracePeriod, deadline.Token)
+                        .ConfigureAwait(false)
+                        is { } evt
                     && await self.Ask<object>(new PersistFetchEvent(evt), deadline.Token).ConfigureAwait(false) is Authorization { IsOpen: false } known
                 )
                 {

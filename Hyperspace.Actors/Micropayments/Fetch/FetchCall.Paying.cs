@@ -61,7 +61,9 @@ internal sealed partial class FetchCall
         {
             var persistFailure = recorded as Refusal ?? new Refusal(ErrorCodes.Internal, "The payment could not be persisted, so it was not sent.");
             await services
-                .AskSessionAsync(new SessionCommands.Release(command.SessionId, reservationId, CreateTraceStep(Amount.Zero(amount.Currency), persistFailure, null)))
+                .AskSessionAsync(
+                    new SessionCommands.Release(command.SessionId, reservationId, CreateTraceStep(Amount.Zero(amount.Currency), persistFailure, null))
+                )
                 .ConfigureAwait(false);
             return persistFailure;
         }

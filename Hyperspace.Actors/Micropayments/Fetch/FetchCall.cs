@@ -112,7 +112,9 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     {
         var free = Amount.Zero(command.MaxPrice.Currency);
         var reservationId = CreateReservationId();
-        var unreachable = response is null ? new Refusal(ErrorCodes.PeerUnreachable, $"{call.Url.Authority} did not respond: {failure} Nothing was paid.") : null;
+        var unreachable = response is null
+            ? new Refusal(ErrorCodes.PeerUnreachable, $"{call.Url.Authority} did not respond: {failure} Nothing was paid.")
+            : null;
         if (await ReserveAsync(reservationId, free, channelKey: null).ConfigureAwait(false) is { } refused)
         {
             return unreachable ?? refused;
@@ -131,7 +133,9 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
 
     private async Task<Refusal?> ReserveAsync(string reservationId, Amount amount, string? channelKey) =>
         await services
-            .AskSessionAsync(new SessionCommands.Reserve(command.SessionId, reservationId, amount, GetOperationName(call.Url), channelKey, ComputeFingerprint(command)))
+            .AskSessionAsync(
+                new SessionCommands.Reserve(command.SessionId, reservationId, amount, GetOperationName(call.Url), channelKey, ComputeFingerprint(command))
+            )
             .ConfigureAwait(false) switch
         {
             Reserved => null,
@@ -202,7 +206,9 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
             ok,
             error,
             Truncate($"{call.Method} {call.Url.GetLeftPart(UriPartial.Path)}"),
-            response is null ? null : Truncate(response.DecodeText() ?? $"[{response.Headers.GetValueOrDefault("content-type", "a file")}, {response.Body.Length} bytes]")
+            response is null
+                ? null
+                : Truncate(response.DecodeText() ?? $"[{response.Headers.GetValueOrDefault("content-type", "a file")}, {response.Body.Length} bytes]")
         );
     }
 

@@ -12,7 +12,13 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <param name="WwwAuthenticate">The values of the <c>WWW-Authenticate</c> headers, one per header line.</param>
 /// <param name="Body">The body, truncated to <see cref="FetchLimits.MaxResponseBytes"/>.</param>
 /// <param name="IsTruncated">Whether the body was truncated.</param>
-internal sealed record BufferedHttpResponse(int Status, IReadOnlyDictionary<string, string> Headers, IReadOnlyList<string> WwwAuthenticate, byte[] Body, bool IsTruncated)
+internal sealed record BufferedHttpResponse(
+    int Status,
+    IReadOnlyDictionary<string, string> Headers,
+    IReadOnlyList<string> WwwAuthenticate,
+    byte[] Body,
+    bool IsTruncated
+)
 {
     /// <summary>Whether the status code is 2xx.</summary>
     public bool IsSuccess => Status is >= 200 and < 300;

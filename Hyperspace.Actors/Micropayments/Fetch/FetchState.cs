@@ -106,7 +106,10 @@ internal sealed record FetchState
         if (earlier.Count == 0)
         {
             return OpenCount >= FetchLimits.MaxOpenAuthorizations
-                ? Refuse(ErrorCodes.RateLimited, $"Too many payments are unresolved (maximum {FetchLimits.MaxOpenAuthorizations}). Wait for some of them to complete or expire.")
+                ? Refuse(
+                    ErrorCodes.RateLimited,
+                    $"Too many payments are unresolved (maximum {FetchLimits.MaxOpenAuthorizations}). Wait for some of them to complete or expire."
+                )
                 : new FetchDecision.SendNew(1);
         }
 

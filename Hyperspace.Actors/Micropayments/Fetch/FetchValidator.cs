@@ -27,7 +27,8 @@ internal static class FetchValidator
             : RequestHeaders.Validate(command.Headers) is { } headers ? headers
             : command is { Body: not null, Method: "GET" or "HEAD" } ? "A GET or HEAD request cannot have a body."
             : command.Body is not null && Encoding.UTF8.GetByteCount(command.Body) > MaxBodyBytes ? $"The body must be at most {MaxBodyBytes} bytes."
-            : !IsValidKey(command.IdempotencyKey) ? $"Invalid idempotency key: expected 1 to {MaxKeyLength} letters (A–Z, a–z), digits, periods, underscores or hyphens."
+            : !IsValidKey(command.IdempotencyKey)
+                ? $"Invalid idempotency key: expected 1 to {MaxKeyLength} letters (A–Z, a–z), digits, periods, underscores or hyphens."
             : command.Timeout <= TimeSpan.Zero || command.Timeout > MaxTimeout ? $"timeoutMs must be from 1 to {MaxTimeout.TotalMilliseconds:0}."
             : null;
         return error is null

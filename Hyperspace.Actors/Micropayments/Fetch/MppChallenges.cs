@@ -96,7 +96,9 @@ internal static class MppChallenges
         var (id, realm, header) = (GetRequired(challenge, "id"), GetRequired(challenge, "realm"), GetCredentialHeader(challenge));
         return new TokenOffer(
             PaymentOffer.Mpp,
-            GetMember(details, "chainId", JsonValueKind.Number).TryGetUInt64(out var chainId) ? chainId : throw new FormatException("The challenge's chain ID is invalid."),
+            GetMember(details, "chainId", JsonValueKind.Number).TryGetUInt64(out var chainId)
+                ? chainId
+                : throw new FormatException("The challenge's chain ID is invalid."),
             PaymentOffer.ReadAddress(GetMember(request, "currency", JsonValueKind.String).GetString()!),
             PaymentOffer.ReadAddress(GetMember(request, "recipient", JsonValueKind.String).GetString()!),
             PaymentOffer.ReadUnits(GetMember(request, "amount", JsonValueKind.String).GetString()!),
@@ -132,7 +134,9 @@ internal static class MppChallenges
         var reference = request.TryGetProperty("externalId", out var id) && id.ValueKind == JsonValueKind.String ? id.GetString() : null;
         return new StripeOffer(
             seller,
-            cents <= Amount.MaxMicroUnits / StripeOffer.MicroPerCent ? cents : throw new FormatException($"The price of {cents} cents exceeds the maximum amount."),
+            cents <= Amount.MaxMicroUnits / StripeOffer.MicroPerCent
+                ? cents
+                : throw new FormatException($"The price of {cents} cents exceeds the maximum amount."),
             PaymentOffer.ReadExpiry(end < now + PaymentOffer.MaxValidity ? end : now + PaymentOffer.MaxValidity, now),
             EvmCharge.ComputeNonce(GetRequired(challenge, "id"), GetRequired(challenge, "realm")),
             GetCredentialHeader(challenge),

@@ -9,7 +9,7 @@ internal static class OfferSelector
 {
     private const string StripeNotConfigured =
         "The server charges cards through Stripe, but this peer has no card configured. Set stripe-key (HYPERSPACE_STRIPE_KEY) to your Stripe "
-            + "secret key and stripe-payment-method (HYPERSPACE_STRIPE_PAYMENT_METHOD) to a card in that account, and restart the peer.";
+        + "secret key and stripe-payment-method (HYPERSPACE_STRIPE_PAYMENT_METHOD) to a card in that account, and restart the peer.";
 
     /// <summary>
     /// Selects the first valid offer that uses a configured token in the requested currency and is within the maximum price. MPP offers are preferred, then
@@ -55,7 +55,10 @@ internal static class OfferSelector
         return (
             null,
             null,
-            new Refusal(ErrorCodes.PaymentRequired, $"The server requires payment. {details} {(isOverMaxPrice ? "Increase the maximum price to pay." : "Nothing was signed.")}")
+            new Refusal(
+                ErrorCodes.PaymentRequired,
+                $"The server requires payment. {details} {(isOverMaxPrice ? "Increase the maximum price to pay." : "Nothing was signed.")}"
+            )
         );
     }
 

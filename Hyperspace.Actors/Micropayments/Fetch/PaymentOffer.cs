@@ -50,7 +50,8 @@ internal abstract record PaymentOffer(string Wire, ulong ChainId, byte[] Token, 
     /// <exception cref="FormatException">The time is in the past or is more than <see cref="MaxValidity"/> in the future.</exception>
     public static ulong ReadExpiry(DateTimeOffset end, DateTimeOffset now) =>
         end <= now ? throw new FormatException("The offer has expired.")
-        : end - now > MaxValidity ? throw new FormatException($"The authorization would be valid for longer than the maximum of {MaxValidity.TotalMinutes} minutes.")
+        : end - now > MaxValidity
+            ? throw new FormatException($"The authorization would be valid for longer than the maximum of {MaxValidity.TotalMinutes} minutes.")
         : (ulong)end.ToUnixTimeSeconds();
 
     /// <summary>Truncates an untrusted string for use in an error message.</summary>

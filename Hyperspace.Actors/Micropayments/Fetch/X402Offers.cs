@@ -48,7 +48,10 @@ internal static class X402Offers
             {
                 try
                 {
-                    return ((PaymentOffer?)Read(required, accepted as JsonObject ?? throw new FormatException("An offer is not a JSON object."), now), (string?)null);
+                    return (
+                        (PaymentOffer?)Read(required, accepted as JsonObject ?? throw new FormatException("An offer is not a JSON object."), now),
+                        (string?)null
+                    );
                 }
                 catch (FormatException e)
                 {

@@ -76,5 +76,6 @@ internal readonly record struct Account
             ? new Account(prefix + rest)
             : throw new ArgumentException($"An account name must have a value after its prefix and be at most {MaxLength} characters long.", nameof(rest));
 
-    private static string FormatAddress(ulong chainId, ReadOnlySpan<byte> address) => string.Create(CultureInfo.InvariantCulture, $"{chainId}:{Hex.Encode(address)}");
+    private static string FormatAddress(ulong chainId, ReadOnlySpan<byte> address) =>
+        string.Create(CultureInfo.InvariantCulture, $"{chainId}:{Hex.Encode(address)}");
 }

@@ -63,7 +63,9 @@ internal sealed class Entry
 
         if (nonZero.Count > MaxLines || sums.Values.Any(sum => sum != 0))
         {
-            throw new InvalidOperationException($"An entry must have at most {MaxLines} lines that sum to zero in each currency: {string.Join("; ", nonZero)}.");
+            throw new InvalidOperationException(
+                $"An entry must have at most {MaxLines} lines that sum to zero in each currency: {string.Join("; ", nonZero)}."
+            );
         }
 
         return nonZero.Count == 0 ? null : new Entry(memo.Length <= MaxMemoLength ? memo : memo[..MaxMemoLength], nonZero);

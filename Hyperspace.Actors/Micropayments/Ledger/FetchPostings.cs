@@ -27,7 +27,10 @@ internal static class FetchPostings
             e.SessionId,
             e.Resource
         );
-        return new Posting(book, Entry.Create(e.Resource, Entry.Transfer(LineKind.Charged, currency.Value, e.Micro, GetExpenseAccount(book), Account.Peer(book.Payee))));
+        return new Posting(
+            book,
+            Entry.Create(e.Resource, Entry.Transfer(LineKind.Charged, currency.Value, e.Micro, GetExpenseAccount(book), Account.Peer(book.Payee)))
+        );
     }
 
     /// <summary>Returns the posting for a later event of an authorization, or null if the event is unexpected.</summary>
@@ -40,7 +43,8 @@ internal static class FetchPostings
             _ => null,
         };
 
-    private static Account GetFundingAccount(FetchBook book) => book.Token.Length > 0 ? Account.Wallet(book.ChainId, Convert.FromHexString(book.Token)) : Account.Card;
+    private static Account GetFundingAccount(FetchBook book) =>
+        book.Token.Length > 0 ? Account.Wallet(book.ChainId, Convert.FromHexString(book.Token)) : Account.Card;
 
     private static Account GetExpenseAccount(FetchBook book) => book.SessionId.Value.Length > 0 ? Account.Session(book.SessionId) : Account.Expense;
 

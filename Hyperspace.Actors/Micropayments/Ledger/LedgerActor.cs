@@ -102,7 +102,9 @@ internal sealed partial class LedgerActor : JournaledActor
     {
         if (_waiting.Count >= MaxQueuedQueries)
         {
-            (replyTo ?? Sender).Tell(new Refusal(ErrorCodes.RateLimited, $"The ledger is busy: {MaxQueuedQueries} queries are already queued. Try again later."));
+            (replyTo ?? Sender).Tell(
+                new Refusal(ErrorCodes.RateLimited, $"The ledger is busy: {MaxQueuedQueries} queries are already queued. Try again later.")
+            );
             return;
         }
 

@@ -229,8 +229,10 @@ internal sealed class LedgerAuditor(PeerOptions options)
             _compared++;
             if (ledgerFigures != channelFigures)
             {
-                AddDifference($"Channel {id} does not match: the ledger has {ledgerFigures?.ToString() ?? "nothing"}, but the channel reports "
-                    + $"{channelFigures?.ToString() ?? "nothing"}.");
+                AddDifference(
+                    $"Channel {id} does not match: the ledger has {ledgerFigures?.ToString() ?? "nothing"}, but the channel reports "
+                        + $"{channelFigures?.ToString() ?? "nothing"}."
+                );
             }
         }
 

@@ -94,7 +94,9 @@ internal sealed class LedgerQueries(LedgerFile file)
 
     /// <summary>Returns the time of the first channel payment after a journal position, or null if there is none.</summary>
     public DateTimeOffset? GetFirstPaymentTimeAfter(long ordering) =>
-        file.QueryInt64("SELECT id FROM lines WHERE kind <= 2 AND id >= $id ORDER BY id LIMIT 1", ("$id", LedgerPage.GetFirstLineId(ordering + 1))) is var id and > 0
+        file.QueryInt64("SELECT id FROM lines WHERE kind <= 2 AND id >= $id ORDER BY id LIMIT 1", ("$id", LedgerPage.GetFirstLineId(ordering + 1)))
+            is var id
+                and > 0
             ? DateTimeOffset.FromUnixTimeMilliseconds(file.QueryInt64("SELECT time_ms FROM entries WHERE number = $number", ("$number", id / Entry.MaxLines)))
             : null;
 

@@ -8,10 +8,16 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 internal static class LedgerQueryHandlers
 {
     public static object Handle(LedgerQueries queries, LedgerCommands.GetBalances m) =>
-        ValidateLimit(m.Limit) ?? ValidateName("prefix", m.Prefix) ?? ValidateName("after", m.After) ?? (object)queries.GetBalances(m.Prefix ?? "", m.After ?? "", m.Limit);
+        ValidateLimit(m.Limit)
+        ?? ValidateName("prefix", m.Prefix)
+        ?? ValidateName("after", m.After)
+        ?? (object)queries.GetBalances(m.Prefix ?? "", m.After ?? "", m.Limit);
 
     public static object Handle(LedgerQueries queries, LedgerCommands.GetStatement m) =>
-        ValidateLimit(m.Limit) ?? ValidateName("account", m.Account) ?? ValidateCurrency(m.Currency) ?? (object)queries.GetStatement(m.Account, m.Currency, m.After, m.Limit);
+        ValidateLimit(m.Limit)
+        ?? ValidateName("account", m.Account)
+        ?? ValidateCurrency(m.Currency)
+        ?? (object)queries.GetStatement(m.Account, m.Currency, m.After, m.Limit);
 
     public static object Handle(IncomeTable income, LedgerCommands.GetIncome m) => ValidateLimit(m.Limit) ?? (object)income.Sum(m.By, m.Since, m.Limit);
 

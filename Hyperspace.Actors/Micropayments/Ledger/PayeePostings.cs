@@ -48,7 +48,10 @@ internal static class PayeePostings
                 Tool = e.Tool,
                 Calls = e.PriceMicro > 0 ? 1 : 0,
             },
-            PayeeChannelEvents.Spent e => PostChange(book, book with { SpentMicro = book.SpentMicro + e.AmountMicro }, e.Memo ?? e.RequestId) with { Calls = 1 },
+            PayeeChannelEvents.Spent e => PostChange(book, book with { SpentMicro = book.SpentMicro + e.AmountMicro }, e.Memo ?? e.RequestId) with
+            {
+                Calls = 1,
+            },
             PayeeChannelEvents.Metered e => PostChange(book, book with { SpentMicro = book.SpentMicro + e.AmountMicro }, e.StreamId) with
             {
                 Tool = e.Tool,

@@ -138,7 +138,9 @@ internal static class PayerPostings
             after,
             Entry.Create(
                 "given back: " + e.RequestId,
-                book.IsClosed ? Entry.Transfer(LineKind.Spent, book.Currency, reversal, expenseAccount, Account.Expense) : [.. Owe(book, reversal), .. Spend(book, reversal, expenseAccount)]
+                book.IsClosed
+                    ? Entry.Transfer(LineKind.Spent, book.Currency, reversal, expenseAccount, Account.Expense)
+                    : [.. Owe(book, reversal), .. Spend(book, reversal, expenseAccount)]
             )
         );
     }
@@ -158,7 +160,17 @@ internal static class PayerPostings
             lines.AddRange(Fund(book, -(Int128)e.RefundedMicro));
         }
 
-        return new Posting(null, Entry.Create("closed", lines), Closed: book with { IsOpen = false, IsClosed = true, Flying = [], SettledMicro = e.SettledMicro });
+        return new Posting(
+            null,
+            Entry.Create("closed", lines),
+            Closed: book with
+            {
+                IsOpen = false,
+                IsClosed = true,
+                Flying = [],
+                SettledMicro = e.SettledMicro,
+            }
+        );
     }
 
     private static IReadOnlyList<EntryLine> Owe(PayerBook book, Int128 micro) =>

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Stores this peer's rounds and the settlements received from other peers. The table retains the newest <see cref="MaxPartsPerCounterparty"/> parts per counterparty, and
-/// the last <see cref="MaxStrangerParts"/> parts from all strangers combined. Received settlements never change a balance.
+/// Stores this peer's rounds and the settlements received from other peers. The table retains the newest <see cref="MaxPartsPerCounterparty"/> parts per
+/// counterparty, and the last <see cref="MaxStrangerParts"/> parts from all strangers combined. Received settlements never change a balance.
 /// </summary>
 internal sealed class SettlementTable(LedgerFile file, string self)
 {
@@ -129,7 +129,8 @@ internal sealed class SettlementTable(LedgerFile file, string self)
             published
         );
 
-    private static bool IsMirror(LedgerAmount amount, LedgerAmount? other) => LedgerPage.ParseAmount(amount.Units) + LedgerPage.ParseAmount(other?.Units ?? "0") == 0;
+    private static bool IsMirror(LedgerAmount amount, LedgerAmount? other) =>
+        LedgerPage.ParseAmount(amount.Units) + LedgerPage.ParseAmount(other?.Units ?? "0") == 0;
 
     private List<SettlementView> ReadLocal(long? startMs)
     {

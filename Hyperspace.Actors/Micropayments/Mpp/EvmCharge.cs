@@ -53,7 +53,9 @@ internal static class EvmCharge
 
     /// <summary>Parses the payload of a credential. Returns null if the payload is not a well-formed authorization.</summary>
     public static SignedTransfer? ReadPayload(JsonObject payload) =>
-        JsonObjectMembers.GetString(payload, "type") == "authorization" ? SignedTransfer.Read(payload, JsonObjectMembers.GetString(payload, "signature")) : null;
+        JsonObjectMembers.GetString(payload, "type") == "authorization"
+            ? SignedTransfer.Read(payload, JsonObjectMembers.GetString(payload, "signature"))
+            : null;
 }
 
 /// <summary>An EIP-3009 authorization and its 65-byte signature, as used by both MPP and x402.</summary>

@@ -44,7 +44,12 @@ internal sealed record MppReceipt(string Method, string Reference, DateTimeOffse
         && JsonObjectMembers.GetString(json, "status") == "success"
         && JsonObjectMembers.GetString(json, "method") is { } method
         && JsonObjectMembers.GetString(json, "reference") is { } reference
-        && DateTimeOffset.TryParse(JsonObjectMembers.GetString(json, "timestamp"), CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind, out var timestamp)
+        && DateTimeOffset.TryParse(
+            JsonObjectMembers.GetString(json, "timestamp"),
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.RoundtripKind,
+            out var timestamp
+        )
             ? new MppReceipt(method, reference, timestamp) { Details = json }
             : null;
 

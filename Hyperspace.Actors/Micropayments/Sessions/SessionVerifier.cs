@@ -155,7 +155,10 @@ internal sealed class SessionVerifier(
             || JsonObjectMembers.GetString(request, "amount") != route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture)
         )
         {
-            return (null, PaymentProblem.InvalidChallenge("The price or escrow has changed since the challenge was issued. Use the challenge in this response."));
+            return (
+                null,
+                PaymentProblem.InvalidChallenge("The price or escrow has changed since the challenge was issued. Use the challenge in this response.")
+            );
         }
 
         var payload = credential.Payload;

@@ -36,8 +36,8 @@ internal sealed record ChannelWatchPolicy
             // Repeating the close has no effect on a closing channel, and restarts a close that failed.
             { CloseRequestedAt: > 0 } => ChannelWatchAction.Close,
             { Phase: ChannelPhase.Open }
-                when channel.Accepted.MicroUnits > channel.Settled.MicroUnits && channel.Accepted.MicroUnits - channel.Settled.MicroUnits >= SettleThresholdMicro =>
-                ChannelWatchAction.Settle,
+                when channel.Accepted.MicroUnits > channel.Settled.MicroUnits
+                    && channel.Accepted.MicroUnits - channel.Settled.MicroUnits >= SettleThresholdMicro => ChannelWatchAction.Settle,
             _ => ChannelWatchAction.None,
         };
 

@@ -19,7 +19,8 @@ internal static class ModelEmbedder
     private const int MaxResponseBytes = MaxBatchSize * MaxDimensions * 24;
 
     /// <summary>Truncates a string to <see cref="MaxTextLength"/> characters without splitting a surrogate pair.</summary>
-    public static string Truncate(string text) => text.Length <= MaxTextLength ? text : text[..(char.IsHighSurrogate(text[MaxTextLength - 1]) ? MaxTextLength - 1 : MaxTextLength)];
+    public static string Truncate(string text) =>
+        text.Length <= MaxTextLength ? text : text[..(char.IsHighSurrogate(text[MaxTextLength - 1]) ? MaxTextLength - 1 : MaxTextLength)];
 
     /// <summary>Returns whether this machine can run a model. If not, <paramref name="reason"/> contains the reason and the remedy.</summary>
     public static bool CanRun(IEmbeddingModel model, out string reason)

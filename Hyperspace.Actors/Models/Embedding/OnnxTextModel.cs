@@ -51,7 +51,9 @@ internal sealed class OnnxTextModel : IDisposable
             if (loaded.FindUnsupportedInput() is { } unsupportedInput)
             {
                 loaded.Dispose();
-                throw loaded.CreateUnusableModelException($"it requires the input {unsupportedInput}, but only {InputIds}, {AttentionMask} and {TokenTypeIds} of type int64 are supported");
+                throw loaded.CreateUnusableModelException(
+                    $"it requires the input {unsupportedInput}, but only {InputIds}, {AttentionMask} and {TokenTypeIds} of type int64 are supported"
+                );
             }
 
             return loaded;
@@ -155,7 +157,9 @@ internal sealed class OnnxTextModel : IDisposable
 
     private string? FindUnsupportedInput() =>
         _session
-            .InputMetadata.Where(input => input.Key is not (InputIds or AttentionMask or TokenTypeIds) || input.Value.ElementDataType != TensorElementType.Int64)
+            .InputMetadata.Where(input =>
+                input.Key is not (InputIds or AttentionMask or TokenTypeIds) || input.Value.ElementDataType != TensorElementType.Int64
+            )
             .Select(input => $"{input.Key} ({input.Value.ElementDataType})")
             .FirstOrDefault();
 

@@ -54,7 +54,10 @@ internal sealed class JournalFormat
     private (string Manifest, Func<object, byte[]> Write) GetWriter(object record) =>
         _writers.TryGetValue(record.GetType(), out var writer)
             ? writer
-            : throw new ArgumentException($"{record.GetType()} is not mapped in this journal format. Add a mapping to the primitive's JournalFormat.", nameof(record));
+            : throw new ArgumentException(
+                $"{record.GetType()} is not mapped in this journal format. Add a mapping to the primitive's JournalFormat.",
+                nameof(record)
+            );
 }
 
 /// <summary>Adapts a <see cref="JournalFormat"/> to Akka's serializer interface.</summary>

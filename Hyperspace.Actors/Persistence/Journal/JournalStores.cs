@@ -22,7 +22,8 @@ internal sealed class JournalStores<TStore>(TStore payments, TStore defaultStore
     public int MaxFailures { get; init; } = 10;
 
     /// <summary>Returns the store for the plugin with the given configuration.</summary>
-    public static TStore For(ActorSystem system, Config plugin) => system.Settings.Setup.Get<JournalStores<TStore>>().Value.GetStore(plugin.GetString(PluginId));
+    public static TStore For(ActorSystem system, Config plugin) =>
+        system.Settings.Setup.Get<JournalStores<TStore>>().Value.GetStore(plugin.GetString(PluginId));
 
     /// <summary>Registers the journal and snapshot plugins. The stores are disposed after the actor system terminates.</summary>
     public AkkaConfigurationBuilder AddTo<TJournal, TSnapshots>(AkkaConfigurationBuilder builder)

@@ -12,14 +12,17 @@ internal static class PostgresJournals
 {
     public static AkkaConfigurationBuilder WithPostgresJournals(this AkkaConfigurationBuilder builder, DatabaseOptions database, bool isMember)
     {
-        var connection = isMember ? PostgresConnection.BuildConnectionString(database.Url, applicationName: PostgresConnection.MemberApplicationName) : PostgresConnection.BuildConnectionString(database.Url);
+        var connection = isMember
+            ? PostgresConnection.BuildConnectionString(database.Url, applicationName: PostgresConnection.MemberApplicationName)
+            : PostgresConnection.BuildConnectionString(database.Url);
         var payments = new PostgresStore(connection, database.Term, Journals.Payments);
         var stores = new JournalStores<PostgresStore>(payments, new PostgresStore(connection, database.Term, Journals.Default));
         return stores.AddTo<PostgresJournal, PostgresSnapshots>(builder).AddSetup(PostgresOutcomes.CreateReader(payments));
     }
 
     /// <summary>Creates a reader for a journal.</summary>
-    public static IJournalReader Read(DatabaseOptions database, string journal) => new PostgresJournalReader(PostgresConnection.BuildConnectionString(database.Url), journal);
+    public static IJournalReader Read(DatabaseOptions database, string journal) =>
+        new PostgresJournalReader(PostgresConnection.BuildConnectionString(database.Url), journal);
 
     /// <summary>Returns the reason why the database cannot be written right now, or null if it is writable.</summary>
     public static string? WhyNotWritable(DatabaseOptions database)

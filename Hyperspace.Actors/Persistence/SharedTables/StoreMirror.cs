@@ -102,7 +102,8 @@ internal sealed class StoreMirror : IDisposable
     public SqliteTransaction BeginWrite() => _file.BeginTransaction();
 
     /// <summary>Reads all rows of the mirrored tables.</summary>
-    public IEnumerable<RowChange> ReadAllRows() => _tables.Values.SelectMany(table => ReadRows(table, $"SELECT {Join(table.Columns, (c, _) => c)}, 0 FROM {table.Name}"));
+    public IEnumerable<RowChange> ReadAllRows() =>
+        _tables.Values.SelectMany(table => ReadRows(table, $"SELECT {Join(table.Columns, (c, _) => c)}, 0 FROM {table.Name}"));
 
     /// <summary>Reads the current state of each distinct row listed in the outbox after the given entry.</summary>
     public IEnumerable<RowChange> ReadChangesAfter(long number) =>

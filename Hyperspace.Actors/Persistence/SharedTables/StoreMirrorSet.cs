@@ -81,8 +81,10 @@ public sealed class StoreMirrorSet
                 var path = Path.Combine(_dataDirectory, store.FileName);
                 var aside = string.Create(CultureInfo.InvariantCulture, $"{path}.{File.GetLastWriteTimeUtc(path):yyyyMMdd-HHmmss-fff}.aside");
                 SqliteFile.Move(path, aside);
-                _log($"{store.FileName} {reason} and is being rebuilt from the database. The old file was moved to {aside}. "
-                    + $"Delete it once you have confirmed that no data is missing.");
+                _log(
+                    $"{store.FileName} {reason} and is being rebuilt from the database. The old file was moved to {aside}. "
+                        + $"Delete it once you have confirmed that no data is missing."
+                );
                 if (Synchronize(store, table, cancellationToken) is { } secondReason)
                 {
                     throw new DatabaseException($"{path} {secondReason} immediately after being rebuilt. Check the disk.");
@@ -100,8 +102,7 @@ public sealed class StoreMirrorSet
     /// <exception cref="DatabaseException">A file is corrupt.</exception>
     public void MigrateToDatabase(DatabaseOptions database, CancellationToken cancellationToken) => Write(_stores, database, cancellationToken);
 
-    private void Write(IEnumerable<SharedStore> stores, DatabaseOptions database, CancellationToken cancellationToken) =>
-        ForEachFile(stores, (store, mirror) =>
+    private void Write(IEnumerable<SharedStore> stores, DatabaseOptions database, CancellationToken cancellationToken) => ForEachFile(stores, (store, mirror) =>
         {
             var count = CreateProgressCounter($"Writing {store.FileName} to the database", cancellationToken);
             var rows = mirror

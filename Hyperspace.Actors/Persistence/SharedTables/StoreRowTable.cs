@@ -145,7 +145,9 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
 
         using var writing = mirror.BeginWrite();
         var isBehind = isInHistory && purged <= from!.Value.Change;
-        List<StoredRow> undone = isBehind ? [.. mirror.ReadChangesAfter(0).Take(StoreLimits.MaxRevertedRows).Select(change => SqliteTableSchema.ToKeyOnlyRow(change.Row))] : [];
+        List<StoredRow> undone = isBehind
+            ? [.. mirror.ReadChangesAfter(0).Take(StoreLimits.MaxRevertedRows).Select(change => SqliteTableSchema.ToKeyOnlyRow(change.Row))]
+            : [];
         var after = isBehind && undone.Count < StoreLimits.MaxRevertedRows ? from!.Value.Change : 0;
         if (after == 0)
         {

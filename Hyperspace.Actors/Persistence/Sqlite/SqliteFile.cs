@@ -19,7 +19,11 @@ internal static class SqliteFile
             SqliteJournals.RestrictToOwner(path);
         }
 
-        return Connect(path, SqliteOpenMode.ReadWriteCreate, $"{SqliteJournals.BusyTimeoutPragma}; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; {schema}");
+        return Connect(
+            path,
+            SqliteOpenMode.ReadWriteCreate,
+            $"{SqliteJournals.BusyTimeoutPragma}; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; {schema}"
+        );
     }
 
     /// <summary>Opens an existing file for reading concurrently with its writer.</summary>

@@ -33,7 +33,8 @@ internal static class SqliteOutcomes
     }
 
     /// <summary>Creates the outcome reader for a journal file.</summary>
-    public static PaidOutcomes CreateReader(SqliteStore file) => new((caller, requestId) => file.ReadAsync(open => open.Scalar(Find, requestId, caller) as byte[]));
+    public static PaidOutcomes CreateReader(SqliteStore file) =>
+        new((caller, requestId) => file.ReadAsync(open => open.Scalar(Find, requestId, caller) as byte[]));
 
     private static string GetTableSchema(string name) =>
         $"""

@@ -73,7 +73,10 @@ internal static class PlanReader
             JsonArray ids => ids.Select(i => i is JsonValue v && v.TryGetValue<string>(out var text) ? text : throw InvalidAfterError(path)),
             _ => throw InvalidAfterError(path),
         };
-        var dependencies = StepInput.GetReferencedSteps(input).Concat(kind == StepKind.Plan ? GetPlanReferences(step["plan"]) : []).Where(i => i != StepInput.TaskInputId);
+        var dependencies = StepInput
+            .GetReferencedSteps(input)
+            .Concat(kind == StepKind.Plan ? GetPlanReferences(step["plan"]) : [])
+            .Where(i => i != StepInput.TaskInputId);
         return new PlanStep(
             id,
             kind,

@@ -62,7 +62,9 @@ internal static class StepInput
             {
                 JsonObject members when members.ContainsKey(name) => members[name],
                 JsonArray items when int.TryParse(name, out var at) && at >= 0 && at < items.Count => items[at],
-                _ => throw new KeyNotFoundException($"Cannot resolve {{\"{Reference}\":\"{path}\"}}: '{name}' was not found at that path in the output of '{names[0]}'."),
+                _ => throw new KeyNotFoundException(
+                    $"Cannot resolve {{\"{Reference}\":\"{path}\"}}: '{name}' was not found at that path in the output of '{names[0]}'."
+                ),
             };
         }
 

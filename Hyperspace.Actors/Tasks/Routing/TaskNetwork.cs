@@ -62,7 +62,10 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
             {
                 Publish(id, taskType, budget, assumed);
                 using var timeout = new CancellationTokenSource(BidTimeout, time);
-                if (await CollectBidsAsync(bids.Reader, timeout.Token).ConfigureAwait(false) is var received && (received.Count > 0 || assumed <= TaskOffers.TargetBids))
+                if (
+                    await CollectBidsAsync(bids.Reader, timeout.Token).ConfigureAwait(false) is var received
+                    && (received.Count > 0 || assumed <= TaskOffers.TargetBids)
+                )
                 {
                     return received;
                 }

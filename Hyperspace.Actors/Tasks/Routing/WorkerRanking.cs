@@ -22,5 +22,6 @@ internal static class WorkerRanking
     /// <summary>Returns a worker's expected success rate, from 0 to 1.</summary>
     /// <param name="record">The runs and successes that this peer observed.</param>
     /// <param name="reputation">The worker's reputation, from 0 to 1.</param>
-    public static double EstimateSuccessRate(WorkerStats record, double reputation) => (record.Successes + (PriorWeight * reputation)) / (record.Runs + PriorWeight);
+    public static double EstimateSuccessRate(WorkerStats record, double reputation) =>
+        (record.Successes + (PriorWeight * reputation)) / (record.Runs + PriorWeight);
 }

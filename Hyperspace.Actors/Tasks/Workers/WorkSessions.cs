@@ -30,7 +30,9 @@ internal static class WorkSessions
     public static async Task<object> BeginAsync(TaskServices services, WorkerCommands.Assign assignment, bool isLocal, Amount price)
     {
         var origin = WorkerInput.ParseOrigin(assignment.Origin);
-        var name = origin is { Task: { } task, Step: { } step } ? $"{assignment.Peer}/{task}/{step}/{assignment.TaskType}" : $"{assignment.Peer}/{assignment.WorkId}";
+        var name = origin is { Task: { } task, Step: { } step }
+            ? $"{assignment.Peer}/{task}/{step}/{assignment.TaskType}"
+            : $"{assignment.Peer}/{assignment.WorkId}";
         var workId = "work_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)).AsSpan(0, 16));
         if (isLocal && origin?.Task is { } localTaskId)
         {

@@ -75,7 +75,9 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
         if (serve.MaxConcurrency is < 1 or > MaxConcurrency)
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid number of concurrent tasks: expected 1 to {MaxConcurrency}, but got {serve.MaxConcurrency}."));
+            Sender.Tell(
+                new Refusal(ErrorCodes.InvalidParams, $"Invalid number of concurrent tasks: expected 1 to {MaxConcurrency}, but got {serve.MaxConcurrency}.")
+            );
             return;
         }
 
@@ -231,7 +233,10 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private static void DispatchToAgent(Work work, WorkSession session) =>
         work.Agent!.Tell(
-            new TaskAssigned(work.Id, work.Request.TaskType, work.Request.Message, work.Request.Data, session.SessionId) { Traceparent = work.Request.Traceparent }
+            new TaskAssigned(work.Id, work.Request.TaskType, work.Request.Message, work.Request.Data, session.SessionId)
+            {
+                Traceparent = work.Request.Traceparent,
+            }
         );
 
     private void Complete(WorkerCommands.Complete complete)

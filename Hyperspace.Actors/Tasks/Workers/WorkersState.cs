@@ -28,7 +28,8 @@ internal sealed record WorkersState
     public ImmutableDictionary<string, Work> WorkItems { get; init; } = ImmutableDictionary<string, Work>.Empty;
 
     /// <summary>Finds a work item by the calling peer and the work id that the caller chose. Returns null if there is no match.</summary>
-    public Work? FindByCaller(string peer, string workId) => WorkItems.Values.FirstOrDefault(work => work.Request.Peer == peer && work.Request.WorkId == workId);
+    public Work? FindByCaller(string peer, string workId) =>
+        WorkItems.Values.FirstOrDefault(work => work.Request.Peer == peer && work.Request.WorkId == workId);
 
     /// <summary>The most recent cancellations, newest first. They are retained because a call can arrive after its cancellation.</summary>
     public ImmutableList<WorkerCommands.Cancel> Canceled { get; init; } = [];
@@ -51,7 +52,8 @@ internal sealed record WorkersState
         : new Refusal(ErrorCodes.RateLimited, $"No agent that serves '{taskType}' is currently connected to this peer. Retry later, or use another peer.");
 
     /// <summary>Returns the least loaded agent of a task type that has spare capacity, or null if there is no such agent.</summary>
-    public Worker? FindFreeWorker(string taskType) => Workers.Where(w => w.TaskType == taskType && GetLoad(w) < w.MaxConcurrency).OrderBy(GetLoad).FirstOrDefault();
+    public Worker? FindFreeWorker(string taskType) =>
+        Workers.Where(w => w.TaskType == taskType && GetLoad(w) < w.MaxConcurrency).OrderBy(GetLoad).FirstOrDefault();
 
     /// <summary>Registers an agent for a task type, replacing its previous registration for that type.</summary>
     public WorkersState AddWorker(Worker worker) =>
@@ -65,7 +67,9 @@ internal sealed record WorkersState
         this with
         {
             Workers = Workers.RemoveAll(w => w.Agent.Equals(agent)),
-            WorkItems = WorkItems.SetItems(WorkItems.Where(w => agent.Equals(w.Value.Agent)).Select(w => KeyValuePair.Create(w.Key, w.Value with { Agent = null }))),
+            WorkItems = WorkItems.SetItems(
+                WorkItems.Where(w => agent.Equals(w.Value.Agent)).Select(w => KeyValuePair.Create(w.Key, w.Value with { Agent = null }))
+            ),
         };
 
     /// <summary>Adds or updates a work item.</summary>

@@ -60,7 +60,13 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
     /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
     public Task<A2aAgentResponse> GetTaskAsync(string id, CancellationToken cancellationToken) =>
         CallAsync(
-            CreateRequest("GetTask", "tasks/get", HttpMethod.Get, $"tasks/{Uri.EscapeDataString(id)}", new JsonObject { ["id"] = id, ["historyLength"] = HistoryLength }),
+            CreateRequest(
+                "GetTask",
+                "tasks/get",
+                HttpMethod.Get,
+                $"tasks/{Uri.EscapeDataString(id)}",
+                new JsonObject { ["id"] = id, ["historyLength"] = HistoryLength }
+            ),
             cancellationToken
         );
 

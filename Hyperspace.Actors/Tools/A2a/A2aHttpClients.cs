@@ -9,7 +9,9 @@ internal sealed class A2aHttpClients : IDisposable
     private readonly Lazy<HttpClient> _unrestricted = new(() => CreateClient(new SocketsHttpHandler()));
 
     // A proxy would open the connection itself and bypass the address check.
-    private readonly Lazy<HttpClient> _publicOnly = new(() => CreateClient(new SocketsHttpHandler { ConnectCallback = PublicAddresses.ConnectAsync, UseProxy = false }));
+    private readonly Lazy<HttpClient> _publicOnly = new(() =>
+        CreateClient(new SocketsHttpHandler { ConnectCallback = PublicAddresses.ConnectAsync, UseProxy = false })
+    );
 
     /// <summary>The client for addresses chosen by this peer's owner. Allows private networks.</summary>
     public HttpClient Unrestricted => _unrestricted.Value;

@@ -59,7 +59,8 @@ internal static class A2aResultConverter
             ids["data"] = StrictJson.ParseNode(data);
         }
 
-        var next = $"[The agent is waiting for input. Call it again with your reply as the message and \"taskId\": {JsonSerializer.Serialize(response.TaskId)}.]";
+        var next =
+            $"[The agent is waiting for input. Call it again with your reply as the message and \"taskId\": {JsonSerializer.Serialize(response.TaskId)}.]";
         return question with { Ok = true, Error = null, Content = $"{question.Content}\n\n{next}".TrimStart(), Structured = ids.ToJsonString() };
     }
 
@@ -109,7 +110,12 @@ internal static class A2aResultConverter
         };
         var text = blocks.Count == 0 ? structured ?? "" : string.Join('\n', blocks.Select(b => ContentBlocks.GetText(b) ?? $"[{ContentBlocks.Describe(b)}]"));
         var run = ToolRunResult.Success(text, structured, blocks.All(ContentBlocks.IsPlainText) ? [] : blocks);
-        return unreadableParts == 0 ? run : run with { TruncationNote = run.TruncationNote ?? $"The agent sent {unreadableParts} parts that could not be parsed." };
+        return unreadableParts == 0
+            ? run
+            : run with
+            {
+                TruncationNote = run.TruncationNote ?? $"The agent sent {unreadableParts} parts that could not be parsed.",
+            };
     }
 
     private static ContentBlock? ToContentBlock(JsonElement part)
@@ -140,7 +146,8 @@ internal static class A2aResultConverter
         }
 
         return
-            (file.GetPropertyOrDefault("raw") is { ValueKind: JsonValueKind.String } raw ? raw : file.GetPropertyOrDefault("bytes")) is { ValueKind: JsonValueKind.String } encoded
+            (file.GetPropertyOrDefault("raw") is { ValueKind: JsonValueKind.String } raw ? raw : file.GetPropertyOrDefault("bytes"))
+                is { ValueKind: JsonValueKind.String } encoded
             && encoded.TryGetBytesFromBase64(out var bytes)
             ? CreateFileBlock(bytes, type, name)
             : null;

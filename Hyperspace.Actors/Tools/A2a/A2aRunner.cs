@@ -43,7 +43,10 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
         new(
             A2aConfiguration.Parse(configuration).Interface is null
-                ? new Refusal(ErrorCodes.BridgeFailed, $"The agent '{definition.Name}' is discoverable but not callable, because its card declares no supported interface.")
+                ? new Refusal(
+                    ErrorCodes.BridgeFailed,
+                    $"The agent '{definition.Name}' is discoverable but not callable, because its card declares no supported interface."
+                )
                 : null
         );
 
@@ -115,7 +118,12 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     }
 
     /// <summary>Sends the message and reads any task updates that the agent streams.</summary>
-    private static async Task<A2aAgentResponse> SendAndStreamAsync(A2aClient client, JsonElement arguments, TaskTracker task, CancellationToken cancellationToken)
+    private static async Task<A2aAgentResponse> SendAndStreamAsync(
+        A2aClient client,
+        JsonElement arguments,
+        TaskTracker task,
+        CancellationToken cancellationToken
+    )
     {
         var last = A2aAgentResponse.Unreadable("The agent returned an empty response.");
         try
@@ -145,7 +153,12 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     }
 
     /// <summary>Polls the task until it reaches a terminal or interrupted state and its complete content is available.</summary>
-    private async Task<A2aAgentResponse> PollUntilFinishedAsync(A2aClient client, A2aAgentResponse response, TaskTracker task, CancellationToken cancellationToken)
+    private async Task<A2aAgentResponse> PollUntilFinishedAsync(
+        A2aClient client,
+        A2aAgentResponse response,
+        TaskTracker task,
+        CancellationToken cancellationToken
+    )
     {
         var (wait, failedPolls) = (InitialPollInterval, 0);
         while (!(response.IsFinal && response.IsComplete))

@@ -70,7 +70,13 @@ internal sealed partial record AgentProfile(
                 Truncation.ToBytes(BuildDescription(card, skills), ToolValidation.MaxDescriptionBytes),
                 [
                     A2aTag,
-                    .. usable is null ? [] : skills.Select(s => s.GetStringOrNull("id") ?? AsString(s)).OfType<string>().Select(id => ToTag(TaskTypeTagPrefix + id)).Prepend(WorkerTag),
+                    .. usable is null
+                        ? []
+                        : skills
+                            .Select(s => s.GetStringOrNull("id") ?? AsString(s))
+                            .OfType<string>()
+                            .Select(id => ToTag(TaskTypeTagPrefix + id))
+                            .Prepend(WorkerTag),
                     .. skills.SelectMany(GetSkillTags).Select(ToTag).Where(t => t.Length > 0),
                 ],
                 usable,
@@ -92,7 +98,12 @@ internal sealed partial record AgentProfile(
         var streams = card.TryGetProperty("capabilities", out var capabilities) && capabilities.GetBooleanOrFalse("streaming");
         foreach (var i in card.GetArrayOrEmpty("supportedInterfaces"))
         {
-            yield return CreateInterface(i.GetStringOrNull("url"), i.GetStringOrNull("protocolBinding"), i.GetStringOrNull("protocolVersion") ?? "1.0", i.GetStringOrNull("tenant") ?? "");
+            yield return CreateInterface(
+                i.GetStringOrNull("url"),
+                i.GetStringOrNull("protocolBinding"),
+                i.GetStringOrNull("protocolVersion") ?? "1.0",
+                i.GetStringOrNull("tenant") ?? ""
+            );
         }
 
         // A2A 0.3 cards.
@@ -121,7 +132,9 @@ internal sealed partial record AgentProfile(
 
     private static string BuildDescription(JsonElement card, IReadOnlyCollection<JsonElement> skills)
     {
-        var lines = skills.Select(s => (Name: s.GetStringOrNull("name") ?? s.GetStringOrNull("id") ?? AsString(s), Does: s.GetStringOrNull("description"))).Where(s => s.Name is not null);
+        var lines = skills
+            .Select(s => (Name: s.GetStringOrNull("name") ?? s.GetStringOrNull("id") ?? AsString(s), Does: s.GetStringOrNull("description")))
+            .Where(s => s.Name is not null);
         var summary = card.GetStringOrNull("description") is { Length: > 0 } cardDescription ? cardDescription : $"The agent {card.GetStringOrNull("name")}.";
         return string.Join('\n', lines.Select(s => s.Does is null ? $"- {s.Name}" : $"- {s.Name}: {s.Does}").Prepend(summary));
     }
@@ -132,7 +145,8 @@ internal sealed partial record AgentProfile(
     // Some cards list skills as plain strings.
     private static string? AsString(JsonElement element) => element.ValueKind == JsonValueKind.String ? element.GetString() : null;
 
-    private static string ToTag(string text) => Truncate(InvalidTagCharacters().Replace(text.ToLowerInvariant(), "-").Trim('-'), ToolValidation.MaxCapabilityLength);
+    private static string ToTag(string text) =>
+        Truncate(InvalidTagCharacters().Replace(text.ToLowerInvariant(), "-").Trim('-'), ToolValidation.MaxCapabilityLength);
 
     private static string Truncate(string text, int length) => text.Length <= length ? text : text[..length];
 

@@ -110,14 +110,17 @@ public static class ContentBlocks
     internal static bool IsPlainText(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);
-        return document.RootElement.GetStringOrNull("type") == "text" && document.RootElement.GetStringOrNull("text") is not null && document.RootElement.GetPropertyCount() == 2;
+        return document.RootElement.GetStringOrNull("type") == "text"
+            && document.RootElement.GetStringOrNull("text") is not null
+            && document.RootElement.GetPropertyCount() == 2;
     }
 
     /// <summary>Returns the text of a block or of its embedded resource, or null if there is no text.</summary>
     internal static string? GetText(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);
-        return document.RootElement.GetStringOrNull("text") ?? (document.RootElement.TryGetProperty("resource", out var resource) ? resource.GetStringOrNull("text") : null);
+        return document.RootElement.GetStringOrNull("text")
+            ?? (document.RootElement.TryGetProperty("resource", out var resource) ? resource.GetStringOrNull("text") : null);
     }
 
     /// <summary>Returns a short description of a block for use in plain-text output.</summary>
@@ -126,8 +129,18 @@ public static class ContentBlocks
         using var document = StrictJson.Parse(block.Json);
         var root = document.RootElement;
         var inner = root.TryGetProperty("resource", out var resource) ? resource : root;
-        var name = string.Join(' ', new[] { root.GetStringOrNull("type"), root.GetStringOrNull("name"), inner.GetStringOrNull("mimeType"), inner.GetStringOrNull("uri") }.OfType<string>());
-        return (name.Length <= MaxDescriptionLength ? name : string.Concat(name.AsSpan(0, MaxDescriptionLength), "…")) + (block.Data.IsEmpty ? "" : $", {block.Data.Length} bytes");
+        var name = string.Join(
+            ' ',
+            new[]
+            {
+                root.GetStringOrNull("type"),
+                root.GetStringOrNull("name"),
+                inner.GetStringOrNull("mimeType"),
+                inner.GetStringOrNull("uri"),
+            }.OfType<string>()
+        );
+        return (name.Length <= MaxDescriptionLength ? name : string.Concat(name.AsSpan(0, MaxDescriptionLength), "…"))
+            + (block.Data.IsEmpty ? "" : $", {block.Data.Length} bytes");
     }
 
     private static void Copy(JsonProperty member, bool isBinary, Utf8JsonWriter writer, ref ByteString data)

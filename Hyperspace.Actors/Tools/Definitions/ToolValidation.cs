@@ -65,7 +65,9 @@ internal static class ToolValidation
         }
 
         var schema = string.IsNullOrWhiteSpace(definition.InputSchema) ? """{"type":"object"}""" : definition.InputSchema;
-        return JsonSchema.TryCompile(schema, out var compiled, out var error) && (serverValidates || (error = compiled.UnenforcedRules.FirstOrDefault("")).Length == 0)
+        return
+            JsonSchema.TryCompile(schema, out var compiled, out var error)
+            && (serverValidates || (error = compiled.UnenforcedRules.FirstOrDefault("")).Length == 0)
             ? (definition with { Capabilities = tags, InputSchema = schema }, null)
             : Invalid($"Invalid inputSchema for '{definition.Name}': {error}");
     }
@@ -84,7 +86,8 @@ internal static class ToolValidation
 
     public static bool IsDescribedType(string type) => type is "skill" or "agent";
 
-    public static bool IsValidName(string name) => name.Length is >= 1 and <= MaxNameLength && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-');
+    public static bool IsValidName(string name) =>
+        name.Length is >= 1 and <= MaxNameLength && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-');
 
     public static bool IsValidCapability(string tag) =>
         tag.Length is >= 1 and <= MaxCapabilityLength && tag.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '_' or '.' or ':' or '-');

@@ -42,7 +42,9 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
             var tool =
                 provider == catalog.Self
                     ? catalog.State.Tools.GetValueOrDefault(name)?.Definition
-                    : (await fetcher.GetAsync(provider, DiscoveryTiers.Dht, limit.Token).ConfigureAwait(false) ?? store.GetAndTouch(provider)?.Record)?.Find(name);
+                    : (await fetcher.GetAsync(provider, DiscoveryTiers.Dht, limit.Token).ConfigureAwait(false) ?? store.GetAndTouch(provider)?.Record)?.Find(
+                        name
+                    );
             if (tool?.Card is not { } card)
             {
                 return tool is null
@@ -50,7 +52,9 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
                     : new Refusal(ErrorCodes.NotFound, $"'{id}' is not an A2A agent, so it has no card.");
             }
 
-            var fullCard = card.Json is null ? AnnouncedCard.FromJson(await FetchCardAsync(provider, name, limit.Token).ConfigureAwait(false)) : AnnouncedCard.FromJson(card.Json);
+            var fullCard = card.Json is null
+                ? AnnouncedCard.FromJson(await FetchCardAsync(provider, name, limit.Token).ConfigureAwait(false))
+                : AnnouncedCard.FromJson(card.Json);
             return fullCard.Sha256 == card.Sha256 && AgentProfile.Parse(fullCard.Json!).Profile is not null
                 ? new AgentCardFound(id, provider.ToString(), fullCard)
                 : new Refusal(

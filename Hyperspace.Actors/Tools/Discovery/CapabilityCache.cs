@@ -63,8 +63,8 @@ internal sealed record CapabilityCache(int Capacity)
 }
 
 /// <summary>
-/// The thread-safe capability cache that a peer's components share. Signals waiters whenever a record arrives, and invokes <paramref name="onNewRecord"/> for each
-/// record that is newer than the cached record.
+/// The thread-safe capability cache that a peer's components share. Signals waiters whenever a record arrives, and invokes <paramref name="onNewRecord"/> for
+/// each record that is newer than the cached record.
 /// </summary>
 internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities>? onNewRecord = null)
 {

@@ -31,7 +31,14 @@ internal sealed class CapabilityFeed(IActorRef? matrix, PeerId self, TimeProvide
     {
         var provider = peer.ToString();
         var capabilities = tools
-            .Select(t => new Capability(ToolValidation.CreateId(peer, t.Name).Value, t.Card is null ? "tool" : "agent", t.Name, t.Description, t.Capabilities, provider))
+            .Select(t => new Capability(
+                ToolValidation.CreateId(peer, t.Name).Value,
+                t.Card is null ? "tool" : "agent",
+                t.Name,
+                t.Description,
+                t.Capabilities,
+                provider
+            ))
             .Concat(described.Select(d => new Capability(ToolValidation.CreateId(peer, d.Path).Value, d.Type, d.Name, d.Description, d.Tags, provider)));
         matrix?.Tell(new MatrixMessages.Offered(provider, [.. capabilities], expires));
     }

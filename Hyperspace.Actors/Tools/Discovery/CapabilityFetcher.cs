@@ -41,7 +41,8 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
                 return known;
             }
 
-            var record = await FetchFromPeerAsync(provider, limit.Token).ConfigureAwait(false) ?? await FetchFromDhtAsync(provider, limit.Token).ConfigureAwait(false);
+            var record = await FetchFromPeerAsync(provider, limit.Token).ConfigureAwait(false)
+                ?? await FetchFromDhtAsync(provider, limit.Token).ConfigureAwait(false);
             if (record is not null)
             {
                 peer.Switch.AddAddresses(provider, record.Addresses);

@@ -101,7 +101,10 @@ internal static class CapabilityQueries
         try
         {
             var query = CapabilityQuery.Parser.ParseFrom(envelope.Payload.Span);
-            return query.Query.Length <= MaxQueryLength && query.Capabilities.Count <= ToolValidation.MaxCapabilities && query.Capabilities.All(ToolValidation.IsValidCapability)
+            return
+                query.Query.Length <= MaxQueryLength
+                && query.Capabilities.Count <= ToolValidation.MaxCapabilities
+                && query.Capabilities.All(ToolValidation.IsValidCapability)
                 ? query
                 : null;
         }

@@ -71,7 +71,12 @@ internal sealed class DiscoveryActor : HandlerActor
     {
         if (_running >= MaxConcurrentDiscoveries)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent discoveries; the maximum is {MaxConcurrentDiscoveries}. Try again when a discovery has finished."));
+            Sender.Tell(
+                new Refusal(
+                    ErrorCodes.RateLimited,
+                    $"Too many concurrent discoveries; the maximum is {MaxConcurrentDiscoveries}. Try again when a discovery has finished."
+                )
+            );
             return;
         }
 

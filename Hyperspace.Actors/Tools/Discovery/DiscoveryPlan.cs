@@ -65,7 +65,9 @@ internal sealed class DiscoveryPlan
             { Query.Length: > 1024 } => Refused("query must not exceed 1024 characters."),
             { MinReputation: < 0 or > 1 or double.NaN } => Refused("minReputation must be between 0 and 1."),
             { MinScore: < 0 or > 1 or double.NaN } => Refused("minScore must be between 0 and 1."),
-            { Capabilities.Count: > ToolValidation.MaxCapabilities } => Refused($"capabilities[] must not have more than {ToolValidation.MaxCapabilities} tags."),
+            { Capabilities.Count: > ToolValidation.MaxCapabilities } => Refused(
+                $"capabilities[] must not have more than {ToolValidation.MaxCapabilities} tags."
+            ),
             _ when command.Timeout <= TimeSpan.Zero || command.Timeout > TimeSpan.FromMinutes(1) => Refused("timeoutMs must be between 1 and 60000."),
             _ => (
                 new DiscoveryPlan(
@@ -116,13 +118,21 @@ internal sealed class DiscoveryPlan
 
     /// <summary>Returns the best matches, up to the requested limit.</summary>
     /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
-    public IReadOnlyList<DiscoveredTool> GetBestMatches(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null) => [.. GetEligibleMatches(matrix).Take(_command.Limit)];
+    public IReadOnlyList<DiscoveredTool> GetBestMatches(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null) =>
+        [.. GetEligibleMatches(matrix).Take(_command.Limit)];
 
     /// <summary>Explains why <see cref="GetBestMatches"/> returned no tools.</summary>
     /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
     /// <param name="hasNoPeers">Whether this peer has no connected peers.</param>
     public string ExplainEmptyResult(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix, bool hasNoPeers) =>
-        EmptyDiscoveryExplainer.Explain(_command, FoundCount, GetMatches(matrix, _command.MinScore), GetMatches(matrix, minScore: 0).FirstOrDefault(), hasNoPeers, IsTrusted);
+        EmptyDiscoveryExplainer.Explain(
+            _command,
+            FoundCount,
+            GetMatches(matrix, _command.MinScore),
+            GetMatches(matrix, minScore: 0).FirstOrDefault(),
+            hasNoPeers,
+            IsTrusted
+        );
 
     private IReadOnlyList<DiscoveredTool> GetEligibleMatches(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null) =>
         [.. GetMatches(matrix, _command.MinScore).Where(t => IsTrusted(t) && IsAffordable(t.Definition.Price))];
@@ -132,9 +142,11 @@ internal sealed class DiscoveryPlan
 
     // This peer's own tools are exempt from the reputation filter.
     private bool IsTrusted(DiscoveredTool tool) =>
-        tool.Tier == DiscoveryTiers.Registry || ProviderScore.MeetsMinimum(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
+        tool.Tier == DiscoveryTiers.Registry
+        || ProviderScore.MeetsMinimum(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
 
-    private bool IsAffordable(Amount price) => _command.MaxPrice is not { } maxPrice || price.IsZero || (price.Currency == maxPrice.Currency && price <= maxPrice);
+    private bool IsAffordable(Amount price) =>
+        _command.MaxPrice is not { } maxPrice || price.IsZero || (price.Currency == maxPrice.Currency && price <= maxPrice);
 
     private static (DiscoveryPlan?, Refusal?) Refused(string message) => (null, new Refusal(ErrorCodes.InvalidParams, message));
 }

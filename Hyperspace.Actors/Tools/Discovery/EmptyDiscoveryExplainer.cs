@@ -6,7 +6,8 @@ namespace Hyperspace.Actors.Tools.Discovery;
 /// <summary>Explains why a discovery returned no tools and how to change the request.</summary>
 internal static class EmptyDiscoveryExplainer
 {
-    private const string NoPeersHint = "This peer is not connected to any other peer. Run 'hyperspace connect MULTIADDR', or use --mdns to find peers on the local network.";
+    private const string NoPeersHint =
+        "This peer is not connected to any other peer. Run 'hyperspace connect MULTIADDR', or use --mdns to find peers on the local network.";
 
     /// <summary>Returns the explanation for an empty discovery result.</summary>
     /// <param name="command">The discovery command.</param>

@@ -46,7 +46,8 @@ internal sealed class ToolDiscovery(
         if (!plan.IsSatisfied)
         {
             var remaining = GetRemainingTime();
-            await QueryTierAsync(DiscoveryTiers.Gossip, remaining < GossipTimeout ? remaining : GossipTimeout, token => QueryGossipAsync(plan, command, token)).ConfigureAwait(false);
+            await QueryTierAsync(DiscoveryTiers.Gossip, remaining < GossipTimeout ? remaining : GossipTimeout, token => QueryGossipAsync(plan, command, token))
+                .ConfigureAwait(false);
         }
 
         var matches = await GetMatrixScoresAsync(plan.Query, cancellationToken).ConfigureAwait(false);
@@ -121,7 +122,9 @@ internal sealed class ToolDiscovery(
             try
             {
                 await foreach (
-                    var provider in peer.Routing.FindProvidersAsync(CapabilityRecords.GetProviderKey(tag), MaxProviders, cancellationToken).ConfigureAwait(false)
+                    var provider in peer
+                        .Routing.FindProvidersAsync(CapabilityRecords.GetProviderKey(tag), MaxProviders, cancellationToken)
+                        .ConfigureAwait(false)
                 )
                 {
                     lock (gate)

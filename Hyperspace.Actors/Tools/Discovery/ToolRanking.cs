@@ -51,7 +51,9 @@ internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilit
             .. fits.Select(f =>
                     (
                         f.Tool,
-                        Score: _requestedTags.Count == 0 ? f.Fit : AnyTagWeight + (AllTagsWeight * CountMatchingTags(f.Tool) / _requestedTags.Count) + ((1 - AnyTagWeight - AllTagsWeight) * f.Fit),
+                        Score: _requestedTags.Count == 0
+                            ? f.Fit
+                            : AnyTagWeight + (AllTagsWeight * CountMatchingTags(f.Tool) / _requestedTags.Count) + ((1 - AnyTagWeight - AllTagsWeight) * f.Fit),
                         f.Place
                     )
                 )
@@ -86,7 +88,10 @@ internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilit
     )
     {
         var wordMatches = tools.Select(t => GetWordMatches(t.Definition)).ToList();
-        var rarity = Enumerable.Range(0, _words.Count).Select(i => InverseDocumentFrequency(tools.Count + SmoothingToolCount, wordMatches.Count(m => m[i] > 0))).ToList();
+        var rarity = Enumerable
+            .Range(0, _words.Count)
+            .Select(i => InverseDocumentFrequency(tools.Count + SmoothingToolCount, wordMatches.Count(m => m[i] > 0)))
+            .ToList();
         var distinctiveWeight = rarity.OrderDescending().Take(DistinctiveWordCount).Sum();
         return tools.Zip(wordMatches, (tool, hits) =>
         {

@@ -85,7 +85,10 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
         {
             return (
                 null,
-                new Refusal(ErrorCodes.ToolNotFound, $"This peer offers no tool '{(name.Length <= ToolValidation.MaxNameLength ? name : "…")}'. Run discovery again.")
+                new Refusal(
+                    ErrorCodes.ToolNotFound,
+                    $"This peer offers no tool '{(name.Length <= ToolValidation.MaxNameLength ? name : "…")}'. Run discovery again."
+                )
             );
         }
 

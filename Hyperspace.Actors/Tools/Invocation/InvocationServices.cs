@@ -70,7 +70,8 @@ internal sealed class InvocationServices(
     public ToolResultCache Results => results;
 
     /// <summary>Sends a message to a session and returns the reply. A timeout is returned as a refusal.</summary>
-    public Task<object> AskSessionAsync(ISessionMessage message) => AskAsync<ActorKeys.Sessions>(message, SessionTimeout, "Sessions are not available on this peer.");
+    public Task<object> AskSessionAsync(ISessionMessage message) =>
+        AskAsync<ActorKeys.Sessions>(message, SessionTimeout, "Sessions are not available on this peer.");
 
     /// <summary>Looks up an earlier call by its idempotency key, waiting until the session has its outcome.</summary>
     public async Task<object> RecallAsync(SessionCommands.LookUpIdempotencyKey recall, TimeSpan timeout) =>

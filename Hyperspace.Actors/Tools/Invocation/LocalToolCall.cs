@@ -20,7 +20,9 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
     {
         // With an idempotency key, the tool runs past the deadline so that a retry can get the result.
         using var runTimeout = CancellationTokenSource.CreateLinkedTokenSource(Command.IdempotencyKey is null ? deadline : stopping);
-        runTimeout.CancelAfter(Services.Catalog.FindForLocalCall(name) is { } tool ? Services.Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration);
+        runTimeout.CancelAfter(
+            Services.Catalog.FindForLocalCall(name) is { } tool ? Services.Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration
+        );
         respond(await RunAsync(runTimeout.Token).ConfigureAwait(false));
     }
 

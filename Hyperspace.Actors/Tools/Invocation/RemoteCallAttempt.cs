@@ -94,7 +94,10 @@ internal sealed record RemoteCallAttempt(
                 var frame = ToolInvocationFrame.Parser.ParseFrom(bytes.Span);
                 if (frame.PaymentAccepted is { } receipt && request.Voucher is { } sent && !MatchesVoucher(receipt, request.RequestId, sent))
                 {
-                    return attempt with { Failure = new Refusal(ErrorCodes.PeerUnreachable, "The provider's receipt does not match the voucher that was sent.") };
+                    return attempt with
+                    {
+                        Failure = new Refusal(ErrorCodes.PeerUnreachable, "The provider's receipt does not match the voucher that was sent."),
+                    };
                 }
 
                 attempt = frame.FrameCase switch

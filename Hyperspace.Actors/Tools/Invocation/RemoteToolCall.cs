@@ -38,7 +38,10 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
 
         if (definition is { Streams: true })
         {
-            respond(await TraceAndRefuseAsync(new Refusal(ErrorCodes.InvalidParams, $"'{name}' is a streaming tool. Call it with tool.stream.")).ConfigureAwait(false));
+            respond(
+                await TraceAndRefuseAsync(new Refusal(ErrorCodes.InvalidParams, $"'{name}' is a streaming tool. Call it with tool.stream."))
+                    .ConfigureAwait(false)
+            );
             return;
         }
 
@@ -76,7 +79,10 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         Services.Store.Remove(provider);
         if (ParsePrice(challenge) is not { } price)
         {
-            var invalidChallenge = new Refusal(ErrorCodes.PaymentRequired, "The provider requires payment, but its terms are invalid. Choose another provider.");
+            var invalidChallenge = new Refusal(
+                ErrorCodes.PaymentRequired,
+                "The provider requires payment, but its terms are invalid. Choose another provider."
+            );
             respond(await ReleaseAsync(invalidChallenge).ConfigureAwait(false));
             return;
         }
@@ -133,7 +139,9 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             }
 
             respond(
-                await ReleaseAsync(signed as Refusal ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {signed.GetType().Name}."))
+                await ReleaseAsync(
+                        signed as Refusal ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {signed.GetType().Name}.")
+                    )
                     .ConfigureAwait(false)
             );
             return;
@@ -236,7 +244,9 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         }
 
         var applyRefund = new PayerChannelCommands.ApplyRefund(key, RequestId, refund.ToByteArray(), Command.SessionId);
-        return await Services.AskChannelAsync(applyRefund).ConfigureAwait(false) is PaymentStatus { Outcome: PaymentOutcome.Accepted } refunded ? refunded : null;
+        return await Services.AskChannelAsync(applyRefund).ConfigureAwait(false) is PaymentStatus { Outcome: PaymentOutcome.Accepted } refunded
+            ? refunded
+            : null;
     }
 
     /// <summary>
@@ -259,7 +269,11 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     /// backup.
     /// </param>
     /// <param name="deadline">Canceled at the call's deadline.</param>
-    private async Task<(Amount Price, PaymentTerms Terms, IdentityBinding Binding)?> RefreshTermsAsync(Amount price, bool allowSamePrice, CancellationToken deadline)
+    private async Task<(Amount Price, PaymentTerms Terms, IdentityBinding Binding)?> RefreshTermsAsync(
+        Amount price,
+        bool allowSamePrice,
+        CancellationToken deadline
+    )
     {
         if (_hasRefreshedTerms)
         {
@@ -316,7 +330,9 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         return attempt.Failure is { } failure
             ? failure with
             {
-                Message = $"{DescribeEarlierCall(earlierCall)}, but its result could not be retrieved. Retry with the same key. You will not be charged again. {failure.Message}",
+                Message =
+                    $"{DescribeEarlierCall(earlierCall)}, but its result could not be retrieved. Retry with the same key. "
+                    + $"You will not be charged again. {failure.Message}",
             }
             : AlreadyServed(earlierCall);
     }

@@ -73,7 +73,9 @@ internal sealed class RemoteToolStream(
         else
         {
             respond(
-                await TraceAndRefuseAsync(new Refusal(ErrorCodes.PaymentRequired, "The provider's capability record has no payment terms. Discover the tool again."))
+                await TraceAndRefuseAsync(
+                        new Refusal(ErrorCodes.PaymentRequired, "The provider's capability record has no payment terms. Discover the tool again.")
+                    )
                     .ConfigureAwait(false)
             );
         }
@@ -139,7 +141,10 @@ internal sealed class RemoteToolStream(
             }
 
             respond(
-                await ReleaseAsync(firstVoucherReply as Refusal ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {firstVoucherReply.GetType().Name}."))
+                await ReleaseAsync(
+                        firstVoucherReply as Refusal
+                            ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {firstVoucherReply.GetType().Name}.")
+                    )
                     .ConfigureAwait(false)
             );
             return;
@@ -223,9 +228,13 @@ internal sealed class RemoteToolStream(
                         }
 
                         break;
-                    case ToolStreamFrame.FrameOneofCase.VoucherNeeded when payment is not null && frame.VoucherNeeded.LimitMicro > payment.AuthorizedAmount.MicroUnits:
+                    case ToolStreamFrame.FrameOneofCase.VoucherNeeded
+                        when payment is not null && frame.VoucherNeeded.LimitMicro > payment.AuthorizedAmount.MicroUnits:
                         payment.Receipts.Add(frame.VoucherNeeded.ServiceReceipt);
-                        return new Refusal(ErrorCodes.BudgetExceeded, $"The stream reached its maxCost of {Terms.MaxCost}. Increase maxCost for the next stream.");
+                        return new Refusal(
+                            ErrorCodes.BudgetExceeded,
+                            $"The stream reached its maxCost of {Terms.MaxCost}. Increase maxCost for the next stream."
+                        );
                     case ToolStreamFrame.FrameOneofCase.Ended:
                         _chargedMicro = frame.Ended.CostMicro;
                         payment?.Receipts.Add(frame.Ended.ServiceReceipt);
@@ -233,10 +242,16 @@ internal sealed class RemoteToolStream(
                     case ToolStreamFrame.FrameOneofCase.Refused:
                         _chargedMicro = 0;
                         Services.Store.Remove(provider);
-                        return new Refusal(frame.Refused.Code.Length is > 0 and <= 64 ? frame.Refused.Code : ErrorCodes.ToolFailed, Truncate(frame.Refused.Message));
+                        return new Refusal(
+                            frame.Refused.Code.Length is > 0 and <= 64 ? frame.Refused.Code : ErrorCodes.ToolFailed,
+                            Truncate(frame.Refused.Message)
+                        );
                     case ToolStreamFrame.FrameOneofCase.PaymentRequired:
                         Services.Store.Remove(provider);
-                        return new Refusal(ErrorCodes.PaymentRequired, "The provider requires a payment that its capability record does not list. Discover the tool again.");
+                        return new Refusal(
+                            ErrorCodes.PaymentRequired,
+                            "The provider requires a payment that its capability record does not list. Discover the tool again."
+                        );
                     default:
                         // Either the requested vouchers are already in flight, or the frame is from a later protocol version.
                         break;
@@ -247,7 +262,9 @@ internal sealed class RemoteToolStream(
         }
         catch (RpcException e)
         {
-            return deadline.IsCancellationRequested ? TimedOut("The stream") : new Refusal(ErrorCodes.PeerUnreachable, $"The stream was interrupted: {e.Message}");
+            return deadline.IsCancellationRequested
+                ? TimedOut("The stream")
+                : new Refusal(ErrorCodes.PeerUnreachable, $"The stream was interrupted: {e.Message}");
         }
         catch (InvalidProtocolBufferException e)
         {
@@ -281,13 +298,13 @@ internal sealed class RemoteToolStream(
     private void ReportOutcome(Refusal? error, Amount cost, byte[]? receipt)
     {
         var broken =
-            error is not null
-            && !ReferenceEquals(error, ReaderGone)
-            && error.Code is ErrorCodes.Timeout or ErrorCodes.PeerUnreachable or ErrorCodes.ToolFailed;
+            error is not null && !ReferenceEquals(error, ReaderGone) && error.Code is ErrorCodes.Timeout or ErrorCodes.PeerUnreachable or ErrorCodes.ToolFailed;
         if (broken || _tokenCount > 0 || !cost.IsZero || error is null)
         {
             var paid = cost.IsZero ? null : new PaidCall(cost, StartedAt, receipt, IsStream: true);
-            Services.ReportToReputation(new ReputationCommands.CallCompleted(provider.ToString(), !broken && (_tokenCount > 0 || cost.IsZero), paid, Command.SessionId));
+            Services.ReportToReputation(
+                new ReputationCommands.CallCompleted(provider.ToString(), !broken && (_tokenCount > 0 || cost.IsZero), paid, Command.SessionId)
+            );
         }
     }
 

@@ -109,7 +109,9 @@ internal sealed class StreamPayment(
                 Voucher = signed.Voucher,
                 LimitMicro = signed.Price.MicroUnits,
             };
-            var responseBytes = await services.Peer.Rpc.CallUnaryAsync(provider, RpcMethods.ToolStreamPay, payment.ToByteArray(), SendTimeout).ConfigureAwait(false);
+            var responseBytes = await services
+                .Peer.Rpc.CallUnaryAsync(provider, RpcMethods.ToolStreamPay, payment.ToByteArray(), SendTimeout)
+                .ConfigureAwait(false);
             var reply = VoucherPaymentReply.Parser.ParseFrom(responseBytes.Span);
             Receipts.Add(reply.Accepted?.ServiceReceipt ?? ByteString.Empty);
             if (reply.Accepted is null && reply.RefusedCode != ErrorCodes.Conflict)

@@ -27,7 +27,8 @@ internal abstract partial class ToolCall
     /// Retrieves the result of the earlier call with id <see cref="RequestId"/> when this peer has not cached it. Returns an <see cref="InvocationResult"/>, or
     /// a refusal if the result is unavailable.
     /// </summary>
-    protected virtual Task<object> FetchEarlierResultAsync(IdempotencyLookupResult earlierCall, CancellationToken deadline) => Task.FromResult<object>(AlreadyServed(earlierCall));
+    protected virtual Task<object> FetchEarlierResultAsync(IdempotencyLookupResult earlierCall, CancellationToken deadline) =>
+        Task.FromResult<object>(AlreadyServed(earlierCall));
 
     protected static Refusal AlreadyServed(IdempotencyLookupResult earlierCall) =>
         new(
@@ -84,7 +85,9 @@ internal abstract partial class ToolCall
         do
         {
             switch (
-                await services.RecallAsync(new SessionCommands.LookUpIdempotencyKey(command.SessionId, key, command.ToolId.Value, Fingerprint), RemainingTime).ConfigureAwait(false)
+                await services
+                    .RecallAsync(new SessionCommands.LookUpIdempotencyKey(command.SessionId, key, command.ToolId.Value, Fingerprint), RemainingTime)
+                    .ConfigureAwait(false)
             )
             {
                 case IdempotencyLookupResult { ReservationId: { } requestId } earlierCall:

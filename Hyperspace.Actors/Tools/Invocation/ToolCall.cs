@@ -54,7 +54,12 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         );
 
     /// <summary>Validates the tool id and timeout, then creates the call. Returns a refusal if either value is invalid.</summary>
-    protected static (ToolCall? Call, Refusal? Refusal) Create(InvocationServices services, ToolId toolId, TimeSpan timeout, Func<PeerId, string, ToolCall> createCall)
+    protected static (ToolCall? Call, Refusal? Refusal) Create(
+        InvocationServices services,
+        ToolId toolId,
+        TimeSpan timeout,
+        Func<PeerId, string, ToolCall> createCall
+    )
     {
         if (ToolValidation.ParseId(toolId) is not var (provider, name))
         {
@@ -81,7 +86,9 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         try
         {
             await (
-                command.IdempotencyKey is { } key ? RunIdempotentAsync(key, RecordAndRespond, deadline, stopping) : ExecuteAsync(RecordAndRespond, deadline, stopping)
+                command.IdempotencyKey is { } key
+                    ? RunIdempotentAsync(key, RecordAndRespond, deadline, stopping)
+                    : ExecuteAsync(RecordAndRespond, deadline, stopping)
             ).ConfigureAwait(false);
         }
         finally
@@ -124,7 +131,9 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         {
             cluster.RunningCalls.TryRemove(_reservationId ?? "", out _);
             cluster.RunningCalls[_reservationId = RequestId] = true;
-            _channelPin ??= channelKey is null ? null : await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(channelKey, default).ConfigureAwait(false);
+            _channelPin ??= channelKey is null
+                ? null
+                : await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(channelKey, default).ConfigureAwait(false);
         }
 
         return await services
@@ -164,7 +173,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     protected async Task<Refusal> ReleaseAsync(Refusal refusal, bool mayHaveRun = false)
     {
         var step = CreateTraceStep(Amount.Zero(Currency.Usdc), ok: false, $"{refusal.Code}: {refusal.Message}", null);
-        await CompleteReservationAsync(new SessionCommands.Release(command.SessionId, RequestId, step) { MayHaveRun = mayHaveRun }, isFree: true).ConfigureAwait(false);
+        await CompleteReservationAsync(new SessionCommands.Release(command.SessionId, RequestId, step) { MayHaveRun = mayHaveRun }, isFree: true)
+            .ConfigureAwait(false);
         return refusal;
     }
 

@@ -73,13 +73,7 @@ internal sealed partial class ToolInvokeHandler
     }
 
     /// <summary>Refunds a failed call and attaches the refund to its outcome. If the refund is refused, appends the reason to the outcome's error.</summary>
-    private async Task<ToolOutcome> RefundAsync(
-        PeerId caller,
-        ToolInvocation request,
-        Contracts.Money.Amount price,
-        SignedEnvelope receipt,
-        ToolOutcome failed
-    )
+    private async Task<ToolOutcome> RefundAsync(PeerId caller, ToolInvocation request, Contracts.Money.Amount price, SignedEnvelope receipt, ToolOutcome failed)
     {
         if (calls.SealRefund(caller, request.Voucher.ChannelId, request.RequestId, price, receipt) is not { } record)
         {

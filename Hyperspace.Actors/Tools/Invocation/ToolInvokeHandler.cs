@@ -44,7 +44,10 @@ internal sealed partial class ToolInvokeHandler(
         ILoggingAdapter log
     )
     {
-        var (paid, free) = (new InFlightToolRuns(results, time, LogUnhandledException), new InFlightToolRuns(results, time, LogUnhandledException, ToolLimits.MaxFreeRuns, arePaid: false));
+        var (paid, free) = (
+            new InFlightToolRuns(results, time, LogUnhandledException),
+            new InFlightToolRuns(results, time, LogUnhandledException, ToolLimits.MaxFreeRuns, arePaid: false)
+        );
         return new ToolInvokeHandler(calls, registry, results, paid, free, responseBudget);
 
         void LogUnhandledException(Exception exception) => log.Error(exception, "Unhandled exception in a tool while serving an external call");
@@ -56,7 +59,8 @@ internal sealed partial class ToolInvokeHandler(
     /// <param name="caller">The caller's peer id.</param>
     public static byte[]? CheckAdmission(IDisposable? callScope, ResponseBudget responseBudget, string caller) =>
         callScope is null ? Refused(InboundToolCalls.ShuttingDown)
-        : responseBudget.IsFullFor(caller) ? Refused(ErrorCodes.RateLimited, "Too many large responses are still in flight. Read the pending responses, then try again.")
+        : responseBudget.IsFullFor(caller)
+            ? Refused(ErrorCodes.RateLimited, "Too many large responses are still in flight. Read the pending responses, then try again.")
         : null;
 
     /// <summary>Serves <c>tool.invoke</c>.</summary>
@@ -204,7 +208,9 @@ internal sealed partial class ToolInvokeHandler(
         }
         else if (result is null && request.ToEnd && !freeRuns.IsFull)
         {
-            result = await freeRuns.JoinAsync(key, fingerprint, RunFreeAsync, static _ => { }, cancellationToken, calls.GetMaxRunDuration(tool)).ConfigureAwait(false);
+            result = await freeRuns
+                .JoinAsync(key, fingerprint, RunFreeAsync, static _ => { }, cancellationToken, calls.GetMaxRunDuration(tool))
+                .ConfigureAwait(false);
             if (result is null)
             {
                 yield return Refused(ErrorCodes.Conflict, "This request id was already used for a different call. Use a new request id.");
@@ -223,7 +229,8 @@ internal sealed partial class ToolInvokeHandler(
         async Task<ToolOutcome> RunFreeAsync(CancellationToken limit) =>
             calls.ReportServed(tool, new(caller), price, await calls.RunAsync(tool, request.Params, key, call.Caller, limit).ConfigureAwait(false));
 
-        async Task<ToolOutcome?> FindPaidOutcomeAsync() => request.Voucher is null ? null : (await FindPaidAsync(key, fingerprint).ConfigureAwait(false)).Outcome;
+        async Task<ToolOutcome?> FindPaidOutcomeAsync() =>
+            request.Voucher is null ? null : (await FindPaidAsync(key, fingerprint).ConfigureAwait(false)).Outcome;
     }
 
     /// <summary>Checks the agreed price, the tool's readiness and the limit on paid runs. Returns a refusal, or null if the call can be paid and run.</summary>

@@ -38,7 +38,13 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
     {
         if (command.TokensAhead is < 1 or > MaxTokensAhead || command.TokensPerVoucher < 1 || command.TokensPerVoucher > command.TokensAhead)
         {
-            return (null, new Refusal(ErrorCodes.InvalidParams, $"tokensAhead must be between 1 and {MaxTokensAhead}, and tokensPerVoucher must be between 1 and tokensAhead."));
+            return (
+                null,
+                new Refusal(
+                    ErrorCodes.InvalidParams,
+                    $"tokensAhead must be between 1 and {MaxTokensAhead}, and tokensPerVoucher must be between 1 and tokensAhead."
+                )
+            );
         }
 
         return Create(services, command.ToolId, command.Timeout, (provider, name) =>

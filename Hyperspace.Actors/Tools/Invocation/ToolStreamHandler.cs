@@ -207,7 +207,9 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
         string? failed = null;
         try
         {
-            await foreach (var evt in MeterTokensAsync(caller, request.RequestId, stream, tool.Definition, queue.Reader, cancellationToken).ConfigureAwait(false))
+            await foreach (
+                var evt in MeterTokensAsync(caller, request.RequestId, stream, tool.Definition, queue.Reader, cancellationToken).ConfigureAwait(false)
+            )
             {
                 switch (evt)
                 {
@@ -322,13 +324,17 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
 
         return await AskChannelAsync(new PayeeChannelCommands.Get(channelId, request.RequestId)).ConfigureAwait(false) switch
         {
-            PayeeChannelView { RequestPaid: true } => new Refusal(ErrorCodes.AlreadyServed, "A stream with this request id was already served. Use a new request id."),
+            PayeeChannelView { RequestPaid: true } => new Refusal(
+                ErrorCodes.AlreadyServed,
+                "A stream with this request id was already served. Use a new request id."
+            ),
             PayeeChannelView => null,
             var other => (Refusal)other,
         };
     }
 
-    private Task<object> AcceptVoucherAsync(ChannelId channelId, PayerId payer, Voucher voucher) => AskChannelAsync(new PayeeChannelCommands.AddToBalance(channelId, payer, voucher));
+    private Task<object> AcceptVoucherAsync(ChannelId channelId, PayerId payer, Voucher voucher) =>
+        AskChannelAsync(new PayeeChannelCommands.AddToBalance(channelId, payer, voucher));
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be awaited.
     private async Task<object> AskChannelAsync(IPayeeChannelMessage message)
@@ -354,7 +360,8 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
     }
 
     // Receipts are also issued mid-stream, so that a provider cannot withhold them after the stream goes wrong.
-    private ByteString CreateReceipt(PeerId payer, string requestId, RunningStream stream) => calls.CreateReceiptBytes(payer, requestId, stream.Tool, stream.Spent);
+    private ByteString CreateReceipt(PeerId payer, string requestId, RunningStream stream) =>
+        calls.CreateReceiptBytes(payer, requestId, stream.Tool, stream.Spent);
 
     private static Amount ToClampedAmount(ulong micro, Currency currency) => new(Math.Min(micro, Amount.MaxMicroUnits), currency);
 

@@ -315,7 +315,9 @@ internal sealed class McpConnection : IAsyncDisposable
                 {
                     length += tool.Description.Length + tool.InputSchema.Length;
                     tools[tool.Name] =
-                        length <= MaxToolListLength ? RegisterHeaderParameters(tool) : throw new IOException($"The server's tool descriptions and schemas exceed {MaxToolListLength} characters in total.");
+                        length <= MaxToolListLength
+                            ? RegisterHeaderParameters(tool)
+                            : throw new IOException($"The server's tool descriptions and schemas exceed {MaxToolListLength} characters in total.");
                 }
 
                 cursor = response.TryGetProperty("nextCursor", out var next) && next.ValueKind == JsonValueKind.String ? next.GetString() : null;

@@ -52,13 +52,16 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
     private long _passedThroughBytes;
 
     /// <summary>Creates an HTTP handler that wraps each response body in this stream.</summary>
-    public static ResponseWrappingHandler WrapResponses(HttpMessageHandler inner) => new(inner, (body, response) => new McpMessageStream(body, GetFraming(response)));
+    public static ResponseWrappingHandler WrapResponses(HttpMessageHandler inner) =>
+        new(inner, (body, response) => new McpMessageStream(body, GetFraming(response)));
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         if (framing == McpFraming.None)
         {
-            var passed = await Inner.ReadAsync(buffer[..(int)Math.Min(buffer.Length, MaxMessageBytes - _passedThroughBytes)], cancellationToken).ConfigureAwait(false);
+            var passed = await Inner
+                .ReadAsync(buffer[..(int)Math.Min(buffer.Length, MaxMessageBytes - _passedThroughBytes)], cancellationToken)
+                .ConfigureAwait(false);
             _passedThroughBytes += passed;
             return passed;
         }

@@ -6,8 +6,8 @@ namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
 /// The process of a stdio MCP server. Disposing this object stops the process. If the peer is killed, the server's input closes, which MCP defines as the
-/// shutdown signal. The peer's environment may contain secrets, so the server gets only the spec's variables and <see cref="InheritedVariables"/>, which on Windows
-/// includes the variables that every process needs.
+/// shutdown signal. The peer's environment may contain secrets, so the server gets only the spec's variables and <see cref="InheritedVariables"/>, which on
+/// Windows includes the variables that every process needs.
 /// </summary>
 internal sealed class McpProcess : IAsyncDisposable
 {

@@ -54,5 +54,6 @@ internal static class McpResultConverter
         return isComplete ? run : run with { TruncationNote = run.TruncationNote ?? "Parts of the MCP server's result could not be parsed." };
     }
 
-    private static ToolRunResult InvalidResult(string reason) => ToolRunResult.Failure(ErrorCodes.BridgeFailed, $"Invalid result from the MCP server: {reason}");
+    private static ToolRunResult InvalidResult(string reason) =>
+        ToolRunResult.Failure(ErrorCodes.BridgeFailed, $"Invalid result from the MCP server: {reason}");
 }

@@ -102,7 +102,10 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
                     continue;
                 }
 
-                return ToolRunResult.Failure(ErrorCodes.BridgeFailed, $"The connection to the MCP server failed, so it is unknown whether the tool ran: {e.Message}");
+                return ToolRunResult.Failure(
+                    ErrorCodes.BridgeFailed,
+                    $"The connection to the MCP server failed, so it is unknown whether the tool ran: {e.Message}"
+                );
             }
         }
     }
@@ -158,7 +161,9 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
     private static string GetErrorMessage(McpProtocolException e)
     {
         var serverMessage = e.Message.StartsWith(RemoteErrorPrefix, StringComparison.Ordinal) ? e.Message[RemoteErrorPrefix.Length..] : e.Message;
-        return (int)e.ErrorCode == McpMessageStream.InvalidResponseCode ? serverMessage : $"The MCP server rejected the call ({(int)e.ErrorCode}): {serverMessage}";
+        return (int)e.ErrorCode == McpMessageStream.InvalidResponseCode
+            ? serverMessage
+            : $"The MCP server rejected the call ({(int)e.ErrorCode}): {serverMessage}";
     }
 
     // After a restart, server transports return these errors for old sessions, before any tool runs.

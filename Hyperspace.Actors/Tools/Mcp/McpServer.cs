@@ -98,7 +98,10 @@ internal sealed class McpServer(
             {
                 if (!ignoreBackoff && _retryAt > time.GetUtcNow())
                 {
-                    return (null, new Refusal(ErrorCodes.BridgeFailed, $"The MCP server is unavailable and will be retried after {_retryAt:O}. Last error: {_lastError}"));
+                    return (
+                        null,
+                        new Refusal(ErrorCodes.BridgeFailed, $"The MCP server is unavailable and will be retried after {_retryAt:O}. Last error: {_lastError}")
+                    );
                 }
 
                 var broken = _connection;
@@ -150,7 +153,9 @@ internal sealed class McpServer(
         }
         catch (Exception e) when (McpServerPool.IsServerFailure(e))
         {
-            var reason = limit.IsCancellationRequested ? $"The server did not respond within {CheckTimeout.TotalSeconds:0} s." : McpServerHandshake.DescribeFailure(e);
+            var reason = limit.IsCancellationRequested
+                ? $"The server did not respond within {CheckTimeout.TotalSeconds:0} s."
+                : McpServerHandshake.DescribeFailure(e);
             return new McpServerStatus(name, spec.Redact(reason), McpServerHandshake.IsAuthenticationFailure(e));
         }
     }

@@ -13,7 +13,13 @@ internal sealed class McpServerHandshake(McpServerSpec spec, TimeProvider time, 
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
     private static readonly HandshakeKind[] StdioHandshakes = [HandshakeKind.Initialize, HandshakeKind.Discover];
-    private static readonly HandshakeKind[] HttpHandshakes = [HandshakeKind.Initialize, HandshakeKind.Discover, HandshakeKind.Initialize, HandshakeKind.ServerSentEvents];
+    private static readonly HandshakeKind[] HttpHandshakes =
+    [
+        HandshakeKind.Initialize,
+        HandshakeKind.Discover,
+        HandshakeKind.Initialize,
+        HandshakeKind.ServerSentEvents,
+    ];
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private volatile McpProcess? _process;
 
@@ -84,11 +90,19 @@ internal sealed class McpServerHandshake(McpServerSpec spec, TimeProvider time, 
     }
 
     private Task<McpConnection> OpenAsync(HandshakeKind handshake, IClientTransport transport, McpProcess? process, CancellationToken cancellationToken) =>
-        McpConnection.OpenAsync(handshake == HandshakeKind.Discover ? transport : new InitializeFirstTransport(transport), process, time, onToolsListed, cancellationToken);
+        McpConnection.OpenAsync(
+            handshake == HandshakeKind.Discover ? transport : new InitializeFirstTransport(transport),
+            process,
+            time,
+            onToolsListed,
+            cancellationToken
+        );
 
     /// <summary>Returns a description of a failure for the operator.</summary>
     public static string DescribeFailure(Exception failure) =>
-        IsAuthenticationFailure(failure) ? "The server requires valid credentials. Pass them in headers, such as {\"Authorization\":\"Bearer …\"}." : failure.Message;
+        IsAuthenticationFailure(failure)
+            ? "The server requires valid credentials. Pass them in headers, such as {\"Authorization\":\"Bearer …\"}."
+            : failure.Message;
 
     /// <summary>Returns whether a server rejected the request with HTTP 401 or 403.</summary>
     public static bool IsAuthenticationFailure(Exception failure) =>
@@ -102,5 +116,6 @@ internal sealed class McpServerHandshake(McpServerSpec spec, TimeProvider time, 
             };
 
     // Another handshake cannot fix a missing command, an unreachable address or rejected credentials.
-    private bool ShouldTryNextHandshake(Exception failure) => spec.Command is null ? !IsAuthenticationFailure(failure) && !IsUnreachable(failure) : _process is not null;
+    private bool ShouldTryNextHandshake(Exception failure) =>
+        spec.Command is null ? !IsAuthenticationFailure(failure) && !IsUnreachable(failure) : _process is not null;
 }

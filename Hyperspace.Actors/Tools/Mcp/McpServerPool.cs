@@ -92,7 +92,10 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
 
         return await connection.RefreshAsync(cancellationToken).ConfigureAwait(false)
             ? (connection, null)
-            : (null, new Refusal(ErrorCodes.BridgeFailed, "The MCP server reported that its tools changed, but did not return the new list. Try again shortly."));
+            : (
+                null,
+                new Refusal(ErrorCodes.BridgeFailed, "The MCP server reported that its tools changed, but did not return the new list. Try again shortly.")
+            );
     }
 
     /// <summary>

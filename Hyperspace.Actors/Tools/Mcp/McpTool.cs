@@ -22,7 +22,8 @@ internal sealed record McpTool(string Name, string Description, string InputSche
     /// The SHA-256 hash of the description and schema. The hash is stored at registration, so that a server cannot change the text that models see after
     /// approval (a "rug pull").
     /// </summary>
-    public string Pin { get; } = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Description}\n{CanonicalSchema.ToCanonicalString(InputSchema)}")));
+    public string Pin { get; } =
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Description}\n{CanonicalSchema.ToCanonicalString(InputSchema)}")));
 
     /// <summary>Returns a length-limited description of the differences from the approved definition, or null if there are none.</summary>
     public string? DescribeChangesSince(ToolDefinition approved)

@@ -40,7 +40,10 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
             {
                 var (started, provider, definition) = (Stopwatch.GetTimestamp(), request.Tool.Provider, GetDefinition(request.Tool));
                 var call = new PricedCall(new CallKey(request.Caller, request.RequestId), ToolPrice.From(definition));
-                var run = await catalog.Runners.GetRunner(provider).RunAsync(definition, provider.Configuration, request.Parameters, call, stop).ConfigureAwait(false);
+                var run = await catalog
+                    .Runners.GetRunner(provider)
+                    .RunAsync(definition, provider.Configuration, request.Parameters, call, stop)
+                    .ConfigureAwait(false);
                 return new Ran(run.ToOutcome(Stopwatch.GetElapsedTime(started)));
             }
         );
@@ -63,7 +66,9 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
         canRunLocally?.Invoke(configuration) == true
             ? await localRunner!.PrepareAsync(definition, configuration, cancellationToken).ConfigureAwait(false)
             : (Refusal?)
-                await cluster.Outbound.AskAsync(cluster.Gateway, new Prepare(CreateToolReference(definition, configuration)), cancellationToken).ConfigureAwait(false);
+                await cluster
+                    .Outbound.AskAsync(cluster.Gateway, new Prepare(CreateToolReference(definition, configuration)), cancellationToken)
+                    .ConfigureAwait(false);
 
     public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
         throw new InvalidOperationException("A cluster member can run a tool only on behalf of a caller.");
@@ -92,7 +97,8 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
         }
     }
 
-    private Tool CreateToolReference(ToolDefinition definition, string configuration) => new(definition.Name, definition.Price, new ToolProvider(type, configuration));
+    private Tool CreateToolReference(ToolDefinition definition, string configuration) =>
+        new(definition.Name, definition.Price, new ToolProvider(type, configuration));
 
     /// <summary>A reference to a tool. Omits the description and schema, which the gateway already has.</summary>
     internal sealed record Tool(string Name, Contracts.Money.Amount Price, ToolProvider Provider) : IInternalMessage;

@@ -89,7 +89,9 @@ internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls cal
 
         // Call limits do not count a canceled call, even if it is still running in its process, so charge it to the response budget.
         IDisposable? abandoned = null;
-        var cancelling = cancellationToken.Register(() => abandoned = _responseBudget.Track(caller, Math.Max(call.Payload.Length, ResponseBudget.LargeThresholdBytes)));
+        var cancelling = cancellationToken.Register(() =>
+            abandoned = _responseBudget.Track(caller, Math.Max(call.Payload.Length, ResponseBudget.LargeThresholdBytes))
+        );
         try
         {
             await foreach (InvocationFrame frame in cluster.Outbound.CallAsync(region, entityId, serve, cancellationToken).ConfigureAwait(false))

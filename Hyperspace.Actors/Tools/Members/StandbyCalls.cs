@@ -98,7 +98,10 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeP
             warn($"Unhandled exception in a call to MCP server {spec.Label}: {spec.Redact(e.ToString())}");
             return new StandbyFrame
             {
-                Outcome = new() { Error = $"{ErrorCodes.Internal}: The call failed because of an internal error. See the log of the process that ran the call." },
+                Outcome = new()
+                {
+                    Error = $"{ErrorCodes.Internal}: The call failed because of an internal error. See the log of the process that ran the call.",
+                },
             };
         }
     }

@@ -27,7 +27,10 @@ internal sealed partial record ToolRegistryState
 
         var capabilities = read.Command.Capabilities.Concat(profile.Tags).Distinct(StringComparer.Ordinal);
         var definition = new ToolDefinition(
-            Enumerable.Range(1, int.MaxValue).Select(i => i == 1 ? profile.Name : $"{profile.Name}-{i}").First(name => IsNameAvailable(name, profile.Interface)),
+            Enumerable
+                .Range(1, int.MaxValue)
+                .Select(i => i == 1 ? profile.Name : $"{profile.Name}-{i}")
+                .First(name => IsNameAvailable(name, profile.Interface)),
             profile.UnusableReason is null ? profile.Description : $"(Discoverable but not callable: {profile.UnusableReason}) {profile.Description}",
             [.. capabilities.Take(Math.Max(ToolValidation.MaxCapabilities, read.Command.Capabilities.Count))],
             A2aRunner.InputSchema,

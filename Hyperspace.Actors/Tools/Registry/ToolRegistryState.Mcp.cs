@@ -118,7 +118,9 @@ internal sealed partial record ToolRegistryState
             }
         }
 
-        var (added, skipped) = server.AllToolsOffer is { } offer ? CreateToolEvents(server, offer, command.ListedTools.Where(t => IsNew(CreateMcpToolName(server.Prefix, t.Name)))) : ([], []);
+        var (added, skipped) = server.AllToolsOffer is { } offer
+            ? CreateToolEvents(server, offer, command.ListedTools.Where(t => IsNew(CreateMcpToolName(server.Prefix, t.Name))))
+            : ([], []);
         var restoredCount = events.OfType<ToolAdded>().Count(a => !Tools.ContainsKey(a.Tool.Definition.Name));
         var remainingCapacity = ToolLimits.MaxTools - Tools.Count - restoredCount + events.OfType<ToolWithdrawn>().Count();
         events.AddRange(added.Take(Math.Max(0, remainingCapacity)));
@@ -171,7 +173,9 @@ internal sealed partial record ToolRegistryState
 
     private string FindUnusedPrefix(string serverName)
     {
-        var wanted = ToolValidation.SanitizeName(serverName.Contains('/', StringComparison.Ordinal) ? serverName[(serverName.LastIndexOf('/') + 1)..] : serverName);
+        var wanted = ToolValidation.SanitizeName(
+            serverName.Contains('/', StringComparison.Ordinal) ? serverName[(serverName.LastIndexOf('/') + 1)..] : serverName
+        );
         wanted = wanted.Length > 48 ? wanted[..48] : wanted;
         var candidates = Enumerable.Range(1, int.MaxValue).Select(i => i == 1 ? wanted : $"{wanted}-{i}");
         return candidates.First(p => Servers.Values.All(s => s.Prefix != p) && !Tools.Keys.Any(t => t.StartsWith(p + ".", StringComparison.Ordinal)));

@@ -90,7 +90,10 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         var known = Described.GetValueOrDefault(capability.Path);
         if (known is null && Described.Count >= ToolLimits.MaxTools)
         {
-            return ToolDecision.Refused(ErrorCodes.TooLarge, $"This peer already describes the maximum of {ToolLimits.MaxTools} skills and agents. Withdraw one first.");
+            return ToolDecision.Refused(
+                ErrorCodes.TooLarge,
+                $"This peer already describes the maximum of {ToolLimits.MaxTools} skills and agents. Withdraw one first."
+            );
         }
 
         var same = known is not null && known with { Tags = [] } == capability with { Tags = [] } && known.Tags.SequenceEqual(capability.Tags);

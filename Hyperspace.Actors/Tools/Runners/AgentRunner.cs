@@ -33,8 +33,10 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
     }
 
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
-        await registry.Get<ActorKeys.Workers>().Ask<object>(new WorkerCommands.CheckAvailability(GetTaskType(configuration)), Timeout, cancellationToken).ConfigureAwait(false)
-        as Refusal;
+        await registry
+            .Get<ActorKeys.Workers>()
+            .Ask<object>(new WorkerCommands.CheckAvailability(GetTaskType(configuration)), Timeout, cancellationToken)
+            .ConfigureAwait(false) as Refusal;
 
     public string WithCaller(string parameters, PeerId? caller)
     {
@@ -52,7 +54,10 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         var data = arguments.TryGetProperty("data", out var dataElement) ? UntrustedJson.Sanitize(dataElement.GetRawText()) : null;
         if (data is null && dataElement.ValueKind != JsonValueKind.Undefined)
         {
-            return ToolRunResult.Failure(ErrorCodes.InvalidParams, $"The task's data is nested more than {UntrustedJson.MaxDepth} levels deep or has a duplicate property name.");
+            return ToolRunResult.Failure(
+                ErrorCodes.InvalidParams,
+                $"The task's data is nested more than {UntrustedJson.MaxDepth} levels deep or has a duplicate property name."
+            );
         }
 
         var (peer, workId) = (task.GetStringOrNull("peer") ?? "", task.GetStringOrNull("id") is { Length: > 0 } id ? id : Guid.CreateVersion7().ToString("N"));

@@ -100,6 +100,8 @@ internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunn
     {
         using var config = StrictJson.Parse(configuration);
         using var arguments = StrictJson.Parse(parameters);
-        return await _tools[config.RootElement.GetStringOrNull("tool")!].RunAsync(config.RootElement, arguments.RootElement, cancellationToken).ConfigureAwait(false);
+        return await _tools[config.RootElement.GetStringOrNull("tool")!]
+            .RunAsync(config.RootElement, arguments.RootElement, cancellationToken)
+            .ConfigureAwait(false);
     }
 }

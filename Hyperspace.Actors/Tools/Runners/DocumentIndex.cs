@@ -134,7 +134,9 @@ internal sealed class DocumentIndex : IDisposable
     {
         var seen = new Dictionary<string, FileInfo>(StringComparer.Ordinal);
         long total = 0;
-        foreach (var file in new DirectoryInfo(_folder).EnumerateFiles("*", WalkOptions).Where(f => Extensions.Contains(f.Extension) && f.Length <= MaxFileBytes))
+        foreach (
+            var file in new DirectoryInfo(_folder).EnumerateFiles("*", WalkOptions).Where(f => Extensions.Contains(f.Extension) && f.Length <= MaxFileBytes)
+        )
         {
             total += file.Length;
             if (seen.Count >= MaxFiles || total > MaxTotalBytes)
@@ -145,7 +147,9 @@ internal sealed class DocumentIndex : IDisposable
             seen[Path.GetRelativePath(_folder, file.FullName).Replace('\\', '/')] = file;
         }
 
-        var changed = seen.Where(f => !_files.TryGetValue(f.Key, out var entry) || entry.LastWriteTime != f.Value.LastWriteTimeUtc || entry.Length != f.Value.Length)
+        var changed = seen.Where(f =>
+                !_files.TryGetValue(f.Key, out var entry) || entry.LastWriteTime != f.Value.LastWriteTimeUtc || entry.Length != f.Value.Length
+            )
             .ToList();
         var deleted = _files.Keys.Where(f => !seen.ContainsKey(f)).ToList();
         if (changed.Count == 0 && deleted.Count == 0)

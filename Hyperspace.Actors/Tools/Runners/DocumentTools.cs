@@ -21,7 +21,9 @@ internal sealed class DocumentIndexCache(ToolFolders? allowedFolders = null, Beg
     /// <exception cref="IOException">No folder is allowed, or the folder does not exist.</exception>
     public DocumentIndex GetIndex(JsonElement configuration)
     {
-        var folder = configuration.GetStringOrNull("folder") is { } named ? Path.GetFullPath(named) : allowedFolders?.First ?? throw new IOException(ToolFolders.NoAccessMessage);
+        var folder = configuration.GetStringOrNull("folder") is { } named
+            ? Path.GetFullPath(named)
+            : allowedFolders?.First ?? throw new IOException(ToolFolders.NoAccessMessage);
         if (!Directory.Exists(folder))
         {
             throw new IOException($"The folder '{folder}' does not exist on this peer.");

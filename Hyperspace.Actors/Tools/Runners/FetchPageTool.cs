@@ -54,7 +54,10 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
 
     public async Task<ToolRunResult> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken)
     {
-        if (!Uri.TryCreate(parameters.GetStringOrNull("url"), UriKind.Absolute, out var url) || (url.Scheme != Uri.UriSchemeHttp && url.Scheme != Uri.UriSchemeHttps))
+        if (
+            !Uri.TryCreate(parameters.GetStringOrNull("url"), UriKind.Absolute, out var url)
+            || (url.Scheme != Uri.UriSchemeHttp && url.Scheme != Uri.UriSchemeHttps)
+        )
         {
             return ToolRunResult.Failure(ErrorCodes.InvalidParams, "Invalid url: expected an absolute URL that starts with http:// or https://.");
         }
@@ -147,8 +150,7 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
         }
 
         var charset = response.Content.Headers.ContentType?.CharSet ?? (html ? DetectCharset(bytes) : null);
-        return BoundedReader.Decode(bytes, charset) is not { } text
-                ? Failed(ErrorCodes.ToolFailed, $"{url} uses the unsupported charset {charset}.")
+        return BoundedReader.Decode(bytes, charset) is not { } text ? Failed(ErrorCodes.ToolFailed, $"{url} uses the unsupported charset {charset}.")
             : html ? (new FetchedPage(url, ReadablePage.FromHtml(text, url)), null)
             : (new FetchedPage(url, new ReadablePage("", text, [])), null);
     }
@@ -171,7 +173,10 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
             }
         );
         var truncationNote = cut == 0 ? null : $"Truncated: the page has {cut} more characters. Increase maxCharacters to get up to {MaxCharacters}.";
-        return ToolRunResult.Success($"{(page.Title.Length > 0 ? $"# {page.Title}\n\n" : "")}{shown}{(truncationNote is null ? "" : $"\n\n[{truncationNote}]")}", structured) with
+        return ToolRunResult.Success(
+            $"{(page.Title.Length > 0 ? $"# {page.Title}\n\n" : "")}{shown}{(truncationNote is null ? "" : $"\n\n[{truncationNote}]")}",
+            structured
+        ) with
         {
             TruncationNote = truncationNote,
         };

@@ -69,8 +69,13 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
     public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
         SendAndReadAsync(CreateRequest(configuration, parameters), cancellationToken);
 
-    public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, PricedCall call, CancellationToken cancellationToken) =>
-        SendAndReadAsync(CreateSignedRequest(definition, configuration, parameters, call), cancellationToken);
+    public Task<ToolRunResult> RunAsync(
+        ToolDefinition definition,
+        string configuration,
+        string parameters,
+        PricedCall call,
+        CancellationToken cancellationToken
+    ) => SendAndReadAsync(CreateSignedRequest(definition, configuration, parameters, call), cancellationToken);
 
     private async Task<ToolRunResult> SendAndReadAsync(HttpRequestMessage prepared, CancellationToken cancellationToken)
     {
@@ -218,7 +223,8 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
     }
 
     private static Uri? GetUrl(JsonElement configuration) =>
-        Uri.TryCreate(configuration.GetStringOrNull("url"), UriKind.Absolute, out var url) && (url.Scheme == Uri.UriSchemeHttp || url.Scheme == Uri.UriSchemeHttps)
+        Uri.TryCreate(configuration.GetStringOrNull("url"), UriKind.Absolute, out var url)
+        && (url.Scheme == Uri.UriSchemeHttp || url.Scheme == Uri.UriSchemeHttps)
             ? url
             : null;
 

@@ -19,7 +19,8 @@ internal static class PassageSelector
         var rarity = words.Select((_, i) => Math.Log(1 + ((double)paragraphs.Count / (1 + matches.Count(hits => hits[i]))))).ToList();
         return
         [
-            .. matches.Select((hits, position) => (Place: position, Score: hits.Zip(rarity, (hit, weight) => hit ? weight : 0).Sum()))
+            .. matches
+                .Select((hits, position) => (Place: position, Score: hits.Zip(rarity, (hit, weight) => hit ? weight : 0).Sum()))
                 .Where(paragraph => paragraph.Score > 0)
                 .OrderByDescending(paragraph => paragraph.Score)
                 .ThenBy(paragraph => paragraph.Place)

@@ -118,7 +118,10 @@ internal sealed class TableQueryTool(ToolFolders files) : IBuiltinTool
         }
 
         var truncationNote = isTruncated ? $"Truncated: the result has more than {rows.Count} rows. Count, group or filter the rows in SQL." : null;
-        return ToolRunResult.Success($"{text}{(truncationNote is null ? "" : $"\n[{truncationNote}]")}", JsonSerializer.Serialize(new { columns, rows })) with { TruncationNote = truncationNote };
+        return ToolRunResult.Success($"{text}{(truncationNote is null ? "" : $"\n[{truncationNote}]")}", JsonSerializer.Serialize(new { columns, rows })) with
+        {
+            TruncationNote = truncationNote,
+        };
     }
 
     private static object? ReadValue(SqliteDataReader reader, int column) =>

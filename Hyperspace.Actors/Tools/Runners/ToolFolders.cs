@@ -42,7 +42,8 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     public const string PrivateSetting = "private";
 
     /// <summary>The error message for a tool that has no allowed folder.</summary>
-    public const string NoAccessMessage = "This tool has no access to any folder. Start the peer in the folder that contains the files, or pass --tool-folder DIR.";
+    public const string NoAccessMessage =
+        "This tool has no access to any folder. Start the peer in the folder that contains the files, or pass --tool-folder DIR.";
 
     /// <summary>Whether at least one folder is allowed.</summary>
     public bool HasFolders => folders.Count > 0;
@@ -67,7 +68,8 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
 
         var existing = candidates.Find(c => Path.Exists(c.Full));
         return existing.Full is null ? Refused($"'{path}' was not found in {string.Join(", ", folders)}.")
-            : IsBlocked(existing.Folder, existing.Full) ? Refused($"Access to '{path}' is denied. Tools cannot read hidden files, links or the peer's data directory.")
+            : IsBlocked(existing.Folder, existing.Full)
+                ? Refused($"Access to '{path}' is denied. Tools cannot read hidden files, links or the peer's data directory.")
             : (existing.Full, null);
     }
 

@@ -45,8 +45,13 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     }
 
     /// <summary>Creates a failed result, including any output that the tool produced.</summary>
-    public static ToolRunResult Failure(string code, string message, string content = "", string? structured = null, IReadOnlyList<ContentBlock>? blocks = null) =>
-        Truncate(new ToolRunResult(false, content, structured, $"{code}: {Truncation.ToLength(message, MaxMessageLength)}") { Blocks = blocks ?? [] });
+    public static ToolRunResult Failure(
+        string code,
+        string message,
+        string content = "",
+        string? structured = null,
+        IReadOnlyList<ContentBlock>? blocks = null
+    ) => Truncate(new ToolRunResult(false, content, structured, $"{code}: {Truncation.ToLength(message, MaxMessageLength)}") { Blocks = blocks ?? [] });
 
     /// <summary>Converts an outcome from another peer to a result, skipping parts that cannot be parsed.</summary>
     public static ToolRunResult FromOutcome(ToolOutcome outcome)
@@ -130,8 +135,10 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             return run;
         }
 
-        var names = string.Join("; ", omitted.Take(MaxListedOmissions)) + (omitted.Count > MaxListedOmissions ? $"; {omitted.Count - MaxListedOmissions} more" : "");
-        var truncationNote = $"The result exceeds the limit of {ToolLimits.MaxResultBytes} bytes or {MaxBlocks} blocks. Omitted: {names}. Request less data per call.";
+        var names =
+            string.Join("; ", omitted.Take(MaxListedOmissions)) + (omitted.Count > MaxListedOmissions ? $"; {omitted.Count - MaxListedOmissions} more" : "");
+        var truncationNote =
+            $"The result exceeds the limit of {ToolLimits.MaxResultBytes} bytes or {MaxBlocks} blocks. Omitted: {names}. Request less data per call.";
         return run with { Content = appendNote ? $"{content}\n[{truncationNote}]" : content, Structured = structured, TruncationNote = truncationNote };
 
         bool TryReserve(int bytes)

@@ -98,7 +98,9 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search) : IBuilt
     private async Task<(IReadOnlyList<SearchHit>? Hits, ToolRunResult? Failure)> SearchAsync(string query, int maxPages, CancellationToken cancellationToken)
     {
         var endpoint = search ?? Wikipedia;
-        var (response, refusal) = await pages.ReadAsync(WebSearchApi.BuildRequestUri(endpoint, query, maxPages), search is not null, cancellationToken).ConfigureAwait(false);
+        var (response, refusal) = await pages
+            .ReadAsync(WebSearchApi.BuildRequestUri(endpoint, query, maxPages), search is not null, cancellationToken)
+            .ConfigureAwait(false);
         if (response is null)
         {
             return (

@@ -117,7 +117,10 @@ internal static class SaleResponses
     {
         var authorization = charge.Authorization;
         var isVersion1 = charge.Protocol == PaymentProtocol.X402Version1;
-        var settlement = new X402Settled(authorization.ChainId, Convert.FromHexString(authorization.From.AsSpan(2)), 0) { ErrorReason = X402Settled.ToolFailed };
+        var settlement = new X402Settled(authorization.ChainId, Convert.FromHexString(authorization.From.AsSpan(2)), 0)
+        {
+            ErrorReason = X402Settled.ToolFailed,
+        };
         return (isVersion1 ? X402Version1.Response : X402Headers.Response, settlement.ToHeader(isVersion1));
     }
 

@@ -88,13 +88,17 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
                 PaymentProblem.Insufficient(refused.Message)
             ),
             VoucherRefused refused => CreateChallengeResponse(route, PaymentProblem.NotVerified(refused.Message)),
-            Refusal { Code: ErrorCodes.ChannelNotFound or ErrorCodes.ChannelRefused } refused => CreateChallengeResponse(route, PaymentProblem.NotVerified(refused.Message)),
+            Refusal { Code: ErrorCodes.ChannelNotFound or ErrorCodes.ChannelRefused } refused => CreateChallengeResponse(
+                route,
+                PaymentProblem.NotVerified(refused.Message)
+            ),
             Refusal refused => SaleResponses.Refused(refused),
             var other => throw new InvalidOperationException($"Unexpected reply from the payee channel: {other.GetType().Name}."),
         };
     }
 
-    private SaleResponse CreateChallengeResponse(SessionRoute route, PaymentProblem problem) => SaleResponses.PaymentRequired(problem, verifier.CreateChallenges(route));
+    private SaleResponse CreateChallengeResponse(SessionRoute route, PaymentProblem problem) =>
+        SaleResponses.PaymentRequired(problem, verifier.CreateChallenges(route));
 
     /// <summary>Opens the channel from its on-chain state and applies the credential's action. Returns the updated channel or a refusal.</summary>
     private async Task<object> ApplyAsync(SessionCredential credential)

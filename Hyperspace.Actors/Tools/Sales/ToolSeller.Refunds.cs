@@ -23,8 +23,14 @@ internal sealed partial class ToolSeller
         var charged = failed.Clone();
         charged.Error +=
             $" The payment was not refunded: you have reached the limit of {ChannelLimits.RefundsPerWindow} refunds per day, and your payments for "
-                + $"successful calls do not cover more.";
-        var command = new ChargeCommands.Failed(new PayerKey(call.Caller), call.RequestId, failed.Error, 200, SaleResponses.ComputeHash(SaleResponses.SerializeBody(charged)))
+            + $"successful calls do not cover more.";
+        var command = new ChargeCommands.Failed(
+            new PayerKey(call.Caller),
+            call.RequestId,
+            failed.Error,
+            200,
+            SaleResponses.ComputeHash(SaleResponses.SerializeBody(charged))
+        )
         {
             Outcome = ToolResultCache.ToPaidOutcome(call, fingerprint, charged),
         };

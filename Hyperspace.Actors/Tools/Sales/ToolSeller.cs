@@ -92,7 +92,10 @@ internal sealed partial class ToolSeller(
         )
         {
             return SaleResponses.Refused(
-                new Refusal(ErrorCodes.InvalidParams, $"Invalid Idempotency-Key: expected a single header with 1 to {ChargeState.MaxIdempotencyKeyLength} visible ASCII characters.")
+                new Refusal(
+                    ErrorCodes.InvalidParams,
+                    $"Invalid Idempotency-Key: expected a single header with 1 to {ChargeState.MaxIdempotencyKeyLength} visible ASCII characters."
+                )
             );
         }
 
@@ -107,7 +110,10 @@ internal sealed partial class ToolSeller(
         if (responseBudget.IsFullFor(call.Caller))
         {
             return SaleResponses.Refused(
-                new Refusal(ErrorCodes.RateLimited, "Too many large responses are still in flight. Nothing was charged. Read the pending responses, then try again.")
+                new Refusal(
+                    ErrorCodes.RateLimited,
+                    "Too many large responses are still in flight. Nothing was charged. Read the pending responses, then try again."
+                )
             );
         }
 
@@ -131,7 +137,9 @@ internal sealed partial class ToolSeller(
             ChargeAccepted accepted => await RunAsync(tool, request.Parameters, fingerprint, charge, accepted, cancellationToken).ConfigureAwait(false),
             Refusal { Code: ErrorCodes.PaymentInsufficient } refusal => CreateChallengeResponse(PaymentProblem.Insufficient(refusal.Message)),
             Refusal { Code: ErrorCodes.PayerOwes or ErrorCodes.InvalidAmount } refusal => CreateChallengeResponse(PaymentProblem.NotVerified(refusal.Message)),
-            Refusal { Code: ErrorCodes.Conflict } refusal when request.IdempotencyKeys.Count == 0 => CreateChallengeResponse(PaymentProblem.NotVerified(refusal.Message)),
+            Refusal { Code: ErrorCodes.Conflict } refusal when request.IdempotencyKeys.Count == 0 => CreateChallengeResponse(
+                PaymentProblem.NotVerified(refusal.Message)
+            ),
             Refusal refusal => SaleResponses.Refused(refusal),
             var other => throw new InvalidOperationException($"Unexpected reply from the charges actor: {other.GetType().Name}."),
         };
@@ -162,7 +170,12 @@ internal sealed partial class ToolSeller(
             ([var credential], [], []) => verifier.VerifyMpp(credential, route),
             ([], [var payment], []) => verifier.VerifyX402(payment, route),
             ([], [], [var payment]) => verifier.VerifyX402Version1(payment, route),
-            _ => (null, PaymentProblem.Malformed("The request contains more than one payment. Send exactly one Authorization: Payment, PAYMENT-SIGNATURE or X-PAYMENT header.")),
+            _ => (
+                null,
+                PaymentProblem.Malformed(
+                    "The request contains more than one payment. Send exactly one Authorization: Payment, PAYMENT-SIGNATURE or X-PAYMENT header."
+                )
+            ),
         };
     }
 
@@ -184,14 +197,14 @@ internal sealed partial class ToolSeller(
         }
         catch (IOException)
         {
-            return new Refusal(ErrorCodes.PeerUnreachable, "Could not check the payer's balance because the chain is unreachable. Nothing was charged. Try again.");
+            return new Refusal(
+                ErrorCodes.PeerUnreachable,
+                "Could not check the payer's balance because the chain is unreachable. Nothing was charged. Try again."
+            );
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(
-                ErrorCodes.PaymentPending,
-                "The payment's outcome is not known yet. Retry with the same credential. Do not sign a new one."
-            );
+            return new Refusal(ErrorCodes.PaymentPending, "The payment's outcome is not known yet. Retry with the same credential. Do not sign a new one.");
         }
     }
 
@@ -209,7 +222,10 @@ internal sealed partial class ToolSeller(
         if (outcome is null && (accepted.WasServed || accepted.WasRefunded))
         {
             return SaleResponses.Refused(
-                new Refusal(ErrorCodes.AlreadyServed, "This request was already paid for and served, but its result is no longer stored. You were not charged again.")
+                new Refusal(
+                    ErrorCodes.AlreadyServed,
+                    "This request was already paid for and served, but its result is no longer stored. You were not charged again."
+                )
             );
         }
 
@@ -221,7 +237,8 @@ internal sealed partial class ToolSeller(
                 limit => RunBeforePaymentExpiresAsync(tool, parameters, call, charge.Authorization, limit),
                 async runOutcome =>
                 {
-                    var finished = runOutcome.Ok || !calls.RefundsFailedCalls ? runOutcome : await RefundAsync(call, fingerprint, runOutcome).ConfigureAwait(false);
+                    var finished =
+                        runOutcome.Ok || !calls.RefundsFailedCalls ? runOutcome : await RefundAsync(call, fingerprint, runOutcome).ConfigureAwait(false);
                     body = SaleResponses.SerializeBody(finished);
                     completion = finished.Refund.IsEmpty
                         ? new ChargeCommands.Served(new PayerKey(call.Caller), call.RequestId, 200, SaleResponses.ComputeHash(body))
@@ -277,7 +294,7 @@ internal sealed partial class ToolSeller(
                 Ok = false,
                 Error =
                     $"{ErrorCodes.Timeout}: The tool did not finish "
-                        + $"{(limit.IsCancellationRequested ? $"within {ToolLimits.MaxRunDuration.TotalMinutes:0} minutes" : "before its payment expired")}.",
+                    + $"{(limit.IsCancellationRequested ? $"within {ToolLimits.MaxRunDuration.TotalMinutes:0} minutes" : "before its payment expired")}.",
             };
         }
     }

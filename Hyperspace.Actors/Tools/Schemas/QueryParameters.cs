@@ -24,7 +24,9 @@ internal static class QueryParameters
             var types = CollectTypes(schema, propertySchemas);
             parameters[name] =
                 types.Contains("array") && !(types.Contains("string") && values.Count == 1)
-                    ? new JsonArray([.. values.Select(value => ConvertValue(value, CollectTypes(schema, propertySchemas.SelectMany(w => GetItemSchemas(schema!, w, 0)))))])
+                    ? new JsonArray([
+                        .. values.Select(value => ConvertValue(value, CollectTypes(schema, propertySchemas.SelectMany(w => GetItemSchemas(schema!, w, 0))))),
+                    ])
                     : ConvertValue(values.Count > 0 ? values[^1] : "", types);
         }
 
@@ -49,7 +51,8 @@ internal static class QueryParameters
         }
     }
 
-    private static HashSet<string> CollectTypes(JsonSchema? schema, IEnumerable<JsonElement> nodes) => [.. nodes.SelectMany(node => GetTypes(schema!, node, 0))];
+    private static HashSet<string> CollectTypes(JsonSchema? schema, IEnumerable<JsonElement> nodes) =>
+        [.. nodes.SelectMany(node => GetTypes(schema!, node, 0))];
 
     private static IEnumerable<string> GetTypes(JsonSchema schema, JsonElement node, int depth)
     {
@@ -63,7 +66,9 @@ internal static class QueryParameters
             return type.ValueKind == JsonValueKind.Array ? type.EnumerateArray().Select(t => t.GetString()!) : [type.GetString()!];
         }
 
-        var values = (node.TryGetProperty("enum", out var enumValues) ? enumValues.EnumerateArray() : []).Concat(node.TryGetProperty("const", out var constValue) ? [constValue] : []);
+        var values = (node.TryGetProperty("enum", out var enumValues) ? enumValues.EnumerateArray() : []).Concat(
+            node.TryGetProperty("const", out var constValue) ? [constValue] : []
+        );
         return values.Select(GetTypeName).Concat(GetSubschemas(schema, node, depth).SelectMany(part => GetTypes(schema, part, depth + 1)));
     }
 
@@ -86,7 +91,8 @@ internal static class QueryParameters
             return [];
         }
 
-        IEnumerable<JsonElement> direct = node.TryGetProperty("properties", out var properties) && properties.TryGetProperty(name, out var member) ? [member] : [];
+        IEnumerable<JsonElement> direct =
+            node.TryGetProperty("properties", out var properties) && properties.TryGetProperty(name, out var member) ? [member] : [];
         return direct.Concat(GetSubschemas(schema, node, depth).SelectMany(part => GetPropertySchemas(schema, part, name, depth + 1)));
     }
 

@@ -21,7 +21,10 @@ internal sealed class SchemaCache
     {
         if (parameters.Length > ToolLimits.MaxParametersLength)
         {
-            return new Refusal(ErrorCodes.TooLarge, $"The parameters are {parameters.Length} characters long; the maximum is {ToolLimits.MaxParametersLength}.");
+            return new Refusal(
+                ErrorCodes.TooLarge,
+                $"The parameters are {parameters.Length} characters long; the maximum is {ToolLimits.MaxParametersLength}."
+            );
         }
 
         try
@@ -56,7 +59,9 @@ internal sealed class SchemaCache
         }
     }
 
-    /// <summary>Converts a URL's query to a JSON object of parameters for a tool with the given schema. Validate the result with <see cref="Validate"/>.</summary>
+    /// <summary>
+    /// Converts a URL's query to a JSON object of parameters for a tool with the given schema. Validate the result with <see cref="Validate"/>.
+    /// </summary>
     public string ConvertQuery(string schema, IEnumerable<KeyValuePair<string, IReadOnlyList<string>>> query) =>
         QueryParameters.ToJson(schema.Length == 0 ? null : GetOrCompile(schema), query);
 

@@ -11,7 +11,8 @@ internal static class SchemaDifference
     private const int ContextLength = 20;
 
     /// <summary>Returns each difference between two schemas as <c>/pointer: before → after</c>. Long values are truncated.</summary>
-    public static IEnumerable<string> Compare(string before, string after) => Compare(CanonicalSchema.Canonicalize(before), CanonicalSchema.Canonicalize(after), "");
+    public static IEnumerable<string> Compare(string before, string after) =>
+        Compare(CanonicalSchema.Canonicalize(before), CanonicalSchema.Canonicalize(after), "");
 
     /// <summary>
     /// Formats excerpts of two strings, starting shortly before their first difference. Long excerpts are truncated, and invisible characters are escaped as

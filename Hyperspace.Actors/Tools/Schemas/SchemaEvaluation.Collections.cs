@@ -124,7 +124,10 @@ internal sealed partial class SchemaEvaluation
                 var results = value.EnumerateArray().Select(item => Evaluate(rule, item, path)).ToList();
                 var found = results.Count(f => f == SubschemaResult.Valid);
                 var minMatches = node.TryGetProperty("minContains", out var min) ? GetLimit(min) : 1;
-                if (found + results.Count(f => f == SubschemaResult.Indeterminate) < minMatches || (node.TryGetProperty("maxContains", out var max) && found > GetLimit(max)))
+                if (
+                    found + results.Count(f => f == SubschemaResult.Indeterminate) < minMatches
+                    || (node.TryGetProperty("maxContains", out var max) && found > GetLimit(max))
+                )
                 {
                     errors.Add(new SchemaError(path, $"has {found} items that match 'contains', which is outside the allowed range"));
                 }

@@ -135,7 +135,10 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
                 errors.Add(new SchemaError(path, "must not match the schema in 'not'"));
                 break;
             case "if":
-                if (Evaluate(rule, value, path) is not SubschemaResult.Indeterminate and var condition && node.TryGetProperty(condition == SubschemaResult.Valid ? "then" : "else", out var branch))
+                if (
+                    Evaluate(rule, value, path) is not SubschemaResult.Indeterminate and var condition
+                    && node.TryGetProperty(condition == SubschemaResult.Valid ? "then" : "else", out var branch)
+                )
                 {
                     Check(branch, value, path, errors);
                 }

@@ -10,7 +10,8 @@ internal abstract class SilentAttack : Attack
     /// <summary>Returns whether the attackers drop the given message.</summary>
     protected virtual bool ShouldDrop(SignedMessage message) => true;
 
-    protected override GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario) => new SilentNode(simulation, number, ShouldDrop);
+    protected override GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario) =>
+        new SilentNode(simulation, number, ShouldDrop);
 }
 
 internal sealed class SybilAttack : SilentAttack
@@ -59,7 +60,8 @@ internal sealed class CensorAttack : SilentAttack
 {
     public override string Name => "censor";
 
-    public override string Description => "One attacker per honest peer forwards everything except the victim's messages. The victim publishes half of all messages.";
+    public override string Description =>
+        "One attacker per honest peer forwards everything except the victim's messages. The victim publishes half of all messages.";
 
     protected override bool ShouldDrop(SignedMessage message) => message.From.SequenceEqual(Victim!.Id.Bytes.Span);
 

@@ -65,7 +65,8 @@ internal sealed class IDontWantSpamAttack : SpamAttack
 {
     public override string Name => "idontwant-spam";
 
-    public override string Description => "Attackers send IDONTWANT for every received message and for 600 nonexistent ones per heartbeat, so that peers store the IDs.";
+    public override string Description =>
+        "Attackers send IDONTWANT for every received message and for 600 nonexistent ones per heartbeat, so that peers store the IDs.";
 
     protected override void Spam(SpamNode attacker, IReadOnlyCollection<PeerId> to)
     {
@@ -84,7 +85,8 @@ internal sealed class InvalidMessagesAttack : Attack
 
     public override double AttackersPerHonestPeer => 0.05;
 
-    public override Func<SignedMessage, Validation>? Validator => static message => message.Data.Span is [InvalidPayloadPrefix, ..] ? Validation.Reject : Validation.Accept;
+    public override Func<SignedMessage, Validation>? Validator =>
+        static message => message.Data.Span is [InvalidPayloadPrefix, ..] ? Validation.Reject : Validation.Accept;
 
     protected override GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario)
     {
@@ -113,7 +115,7 @@ internal sealed class BrokenPromisesAttack : SpamAttack
 
     public override string Description =>
         "Attackers immediately announce every received message, and some nonexistent ones, to all neighbors. "
-            + "They neither forward messages nor respond to requests.";
+        + "They neither forward messages nor respond to requests.";
 
     public override double AttackersPerHonestPeer => 0.25;
 

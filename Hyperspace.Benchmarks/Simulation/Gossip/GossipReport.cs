@@ -109,8 +109,14 @@ internal sealed record GossipReport
             "peers",
             [
                 new PlotPanel("latency, ms", [CreateSeries("p50", static r => r.P50Ms), CreateSeries("p99", static r => r.P99Ms)]),
-                new PlotPanel("hops from author to receiver", [CreateSeries("mean", static r => r.Hops), CreateSeries("log D of N", static r => Math.Log(r.Peers, 6))]),
-                new PlotPanel("kB sent per peer", [CreateSeries("all", static r => r.BytesPerPeer / 1000), CreateSeries("control", static r => r.ControlBytesPerPeer / 1000)]),
+                new PlotPanel(
+                    "hops from author to receiver",
+                    [CreateSeries("mean", static r => r.Hops), CreateSeries("log D of N", static r => Math.Log(r.Peers, 6))]
+                ),
+                new PlotPanel(
+                    "kB sent per peer",
+                    [CreateSeries("all", static r => r.BytesPerPeer / 1000), CreateSeries("control", static r => r.ControlBytesPerPeer / 1000)]
+                ),
                 new PlotPanel("duplicates per message", [CreateSeries("duplicates", static r => r.Duplicates)]),
             ]
         );

@@ -146,7 +146,10 @@ internal sealed record GossipScenario
 
     private void Publish(GossipSimulation simulation, Random random, DeliveryFigures all, DeliveryFigures victims)
     {
-        if ((Attack?.ChoosePublisher(random) ?? simulation.PickHonestNode(random, simulation.Now - (long)MinAge.TotalMilliseconds)) is not { IsOnline: true } author)
+        if (
+            (Attack?.ChoosePublisher(random) ?? simulation.PickHonestNode(random, simulation.Now - (long)MinAge.TotalMilliseconds))
+            is not { IsOnline: true } author
+        )
         {
             return;
         }
@@ -200,7 +203,9 @@ internal sealed record GossipScenario
     private static double? GetMeanAttackerScore(GossipSimulation simulation)
     {
         var scores = simulation
-            .HonestNodes.SelectMany(static n => n.Links.Values.Select(l => l.GetOtherEnd(n)).Where(static o => !o.IsHonest).Select(o => n.Router.GetScore(o.Id)))
+            .HonestNodes.SelectMany(static n =>
+                n.Links.Values.Select(l => l.GetOtherEnd(n)).Where(static o => !o.IsHonest).Select(o => n.Router.GetScore(o.Id))
+            )
             .ToList();
         return scores.Count == 0 ? null : scores.Average();
     }

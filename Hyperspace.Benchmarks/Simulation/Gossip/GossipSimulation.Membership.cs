@@ -156,7 +156,8 @@ internal sealed partial class GossipSimulation
         }
     }
 
-    private GossipLink CreateLink(GossipNode dialer, GossipNode listener) => new(dialer, listener, Model.GetMedianLatency(dialer.Number, listener.Number, _seed));
+    private GossipLink CreateLink(GossipNode dialer, GossipNode listener) =>
+        new(dialer, listener, Model.GetMedianLatency(dialer.Number, listener.Number, _seed));
 
     private bool IsPartitioned(GossipLink link) => PartitionSide is { } side && side(link.Dialer) != side(link.Listener);
 

@@ -26,7 +26,11 @@ internal static class DirectoryFindings
     public static Finding? CheckDisk(string directory, long freeBytes) =>
         freeBytes >= LowSpaceWarningBytes ? null
         : freeBytes >= MinFreeBytes
-            ? Findings.Warning("disk", $"The disk that contains {directory} has only {freeBytes / Mebibyte} MiB free.", "Free up disk space before the journals run out of it.")
+            ? Findings.Warning(
+                "disk",
+                $"The disk that contains {directory} has only {freeBytes / Mebibyte} MiB free.",
+                "Free up disk space before the journals run out of it."
+            )
         : Findings.Broken(
             "disk",
             $"The disk that contains {directory} is full ({freeBytes / Mebibyte} MiB free). Requests that cannot be written to the journal are rejected.",

@@ -31,8 +31,8 @@ internal static class NetworkFindings
             offsets.Count == 1
                 ? $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clock of the only connected peer, so the two peers reject each "
                     + $"other's signed messages or treat them as stale."
-                : $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clocks of {offsets.Count} connected peers, so they reject this peer's "
-                    + $"signed messages or treat them as stale.",
+                : $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clocks of {offsets.Count} connected peers, so "
+                    + $"they reject this peer's signed messages or treat them as stale.",
             "Enable network time synchronization (on Linux: 'timedatectl set-ntp true'), then restart the peer."
         );
     }
@@ -51,9 +51,15 @@ internal static class NetworkFindings
             : $"Use the port shown under 'listen' by 'hyperspace status' on that peer (default: {PeerOptions.DefaultPort}).";
         var (reason, remedy) = failure.Kind switch
         {
-            DialFailureKind.ConnectionRefused => ($"nothing is listening on port {port}", isApi ? portRemedy : $"Start that peer if it is not running. {portRemedy}"),
+            DialFailureKind.ConnectionRefused => (
+                $"nothing is listening on port {port}",
+                isApi ? portRemedy : $"Start that peer if it is not running. {portRemedy}"
+            ),
             DialFailureKind.NotLibp2p => ($"the service on port {port} is not a libp2p peer", portRemedy),
-            DialFailureKind.TimedOut => ("the host does not respond", $"Check that the machine is running and that its firewall and router allow inbound TCP port {port}."),
+            DialFailureKind.TimedOut => (
+                "the host does not respond",
+                $"Check that the machine is running and that its firewall and router allow inbound TCP port {port}."
+            ),
             DialFailureKind.HostNotFound => ("the host name does not resolve", "Correct the host name, or check this machine's DNS configuration."),
             DialFailureKind.PeerIdMismatch => (
                 $"a different peer ({failure.ActualPeer}) is listening at that address",
@@ -81,7 +87,11 @@ internal static class NetworkFindings
         {
             if (address.PeerId is { } peer && peer == self)
             {
-                yield return Findings.Warning("bootstrap", $"The bootstrap address {address} refers to this peer itself.", "Specify another peer, or remove the address.");
+                yield return Findings.Warning(
+                    "bootstrap",
+                    $"The bootstrap address {address} refers to this peer itself.",
+                    "Specify another peer, or remove the address."
+                );
             }
             else if ((address.PeerId is null || !connected.Contains(address.PeerId)) && getLastFailure(address) is { } failure)
             {

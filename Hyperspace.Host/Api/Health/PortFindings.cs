@@ -41,7 +41,10 @@ internal static class PortFindings
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
-            return (FindPortOwner(port) is { } program ? $"the port is in use by {program}" : "the port is in use by another program", "Stop that program, or start");
+            return (
+                FindPortOwner(port) is { } program ? $"the port is in use by {program}" : "the port is in use by another program",
+                "Stop that program, or start"
+            );
         }
         catch (SocketException e)
         {

@@ -127,10 +127,7 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
             await Task.Delay(PollInterval, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        _checked.AddRange([
-            .. network.GetClockSkews().Count == 0 ? [] : (string[])["clock"],
-            .. options.Bootstrap.Count == 0 ? [] : (string[])["bootstrap"],
-        ]);
+        _checked.AddRange([.. network.GetClockSkews().Count == 0 ? [] : (string[])["clock"], .. options.Bootstrap.Count == 0 ? [] : (string[])["bootstrap"]]);
 
         // Having no bootstrap peers is not reported here, because the peer may have saved addresses from earlier runs.
         return

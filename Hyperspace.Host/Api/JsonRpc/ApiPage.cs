@@ -106,7 +106,10 @@ internal static class ApiPage
             { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(IReadOnlyList<>) => FormatType(type.GetGenericArguments()[0]) + "[]",
             { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>) =>
                 $"{{name: {FormatType(type.GetGenericArguments()[1])}}}",
-            { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(Either<,>) => string.Join(" or ", type.GetGenericArguments().Select(FormatType)),
+            { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(Either<,>) => string.Join(
+                " or ",
+                type.GetGenericArguments().Select(FormatType)
+            ),
             _ => "integer",
         };
 

@@ -56,7 +56,13 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             var count = root.GetArrayLength();
             if (count is 0 or > ApiLimits.MaxBatchCalls)
             {
-                return ErrorReply(null, new JsonRpcException(JsonRpcException.InvalidRequest, $"A batch must contain 1 to {ApiLimits.MaxBatchCalls} calls, but this batch contains {count}."));
+                return ErrorReply(
+                    null,
+                    new JsonRpcException(
+                        JsonRpcException.InvalidRequest,
+                        $"A batch must contain 1 to {ApiLimits.MaxBatchCalls} calls, but this batch contains {count}."
+                    )
+                );
             }
 
             var replies = await Task.WhenAll(root.EnumerateArray().Select(call => CallAsync(call, client, cancellationToken)).ToList());
@@ -161,7 +167,10 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             || name.ValueKind != JsonValueKind.String
         )
         {
-            throw new JsonRpcException(JsonRpcException.InvalidRequest, "Invalid request: expected an object with \"jsonrpc\":\"2.0\" and a string \"method\".");
+            throw new JsonRpcException(
+                JsonRpcException.InvalidRequest,
+                "Invalid request: expected an object with \"jsonrpc\":\"2.0\" and a string \"method\"."
+            );
         }
 
         var text = name.GetString()!;
@@ -173,7 +182,10 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             );
         }
 
-        if (!call.TryGetProperty("params", out var parameters) && call.EnumerateObject().Select(p => p.Name).FirstOrDefault(IsMisspelledParams) is { } misspelled)
+        if (
+            !call.TryGetProperty("params", out var parameters)
+            && call.EnumerateObject().Select(p => p.Name).FirstOrDefault(IsMisspelledParams) is { } misspelled
+        )
         {
             throw new JsonRpcException(JsonRpcException.InvalidRequest, NameSuggestions.Validate([misspelled], ["params"], "member")!);
         }
@@ -186,7 +198,8 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     }
 
     // JSON-RPC allows extra members, but ignoring a misspelled "params" would call the method without parameters.
-    private static bool IsMisspelledParams(string member) => member is not ("jsonrpc" or "method" or "id") && NameSuggestions.FindClosest(member, ["params"]) is not null;
+    private static bool IsMisspelledParams(string member) =>
+        member is not ("jsonrpc" or "method" or "id") && NameSuggestions.FindClosest(member, ["params"]) is not null;
 
     [LoggerMessage(EventId = 4001, Level = LogLevel.Error, Message = "Unhandled exception in a local API method.")]
     private partial void LogUnhandledException(Exception exception);

@@ -31,7 +31,9 @@ internal static class OpenRpc
         var requestRecords = ApiSchemas.CollectRecords(methods.SelectMany(m => m.Request.Members).Select(m => m.Type));
 
         // A record that appears in both requests and results uses its request schema.
-        var resultRecords = ApiSchemas.CollectRecords(methods.Select(m => m.Result).Concat(notifications)).Where(r => requestRecords.All(t => t.Name != r.Name));
+        var resultRecords = ApiSchemas
+            .CollectRecords(methods.Select(m => m.Result).Concat(notifications))
+            .Where(r => requestRecords.All(t => t.Name != r.Name));
         return new JsonObject
         {
             ["openrpc"] = "1.3.2",

@@ -72,7 +72,8 @@ internal sealed class DashboardAuthenticator(byte[] secret, TimeProvider time, F
             : null;
 
     /// <summary>Returns whether a page key belongs to the cookie's session and that session has not expired.</summary>
-    public bool IsValidPageKey(string? cookie, string pageKey) => GetExpiry(cookie) is not null && AreEqual(Sign("page", GetVerifiedSessionName(cookie)!), pageKey);
+    public bool IsValidPageKey(string? cookie, string pageKey) =>
+        GetExpiry(cookie) is not null && AreEqual(Sign("page", GetVerifiedSessionName(cookie)!), pageKey);
 
     private string? GetVerifiedSessionName(string? cookie) =>
         cookie?.Split('.') is [var end, var unique, var signature] && AreEqual(Sign("session", $"{end}.{unique}"), signature) ? $"{end}.{unique}" : null;

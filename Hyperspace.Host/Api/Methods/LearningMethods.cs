@@ -20,7 +20,9 @@ internal static class LearningMethods
             ApiMethod.Create((Dto.LearningTaskTypes request, CancellationToken _) => Task.FromResult(ListTaskTypes(request, gossip))),
             ApiMethod.Create(
                 async (Dto.SelfImprovingRecordTrajectory request, CancellationToken ct) =>
-                    new Dto.RecordedRun((await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(ToRecordCommand(request), cancellationToken: ct)).TrajectoryId)
+                    new Dto.RecordedRun(
+                        (await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(ToRecordCommand(request), cancellationToken: ct)).TrajectoryId
+                    )
             ),
             ApiMethod.Create(
                 async (Dto.SelfImprovingPreview request, CancellationToken ct) =>
@@ -57,7 +59,15 @@ internal static class LearningMethods
                         new TrajectoryCommands.Curriculum(request.TaskType, request.Limit),
                         cancellationToken: ct
                     );
-                    return ApiResults.MapAll(curriculum.Goals, g => new Dto.PracticeGoal(g.Goal, g.Input, g.SuccessRate, g.Attempts, g.Value, g.Why, g.FailedTrajectoryId));
+                    return ApiResults.MapAll(curriculum.Goals, g => new Dto.PracticeGoal(
+                        g.Goal,
+                        g.Input,
+                        g.SuccessRate,
+                        g.Attempts,
+                        g.Value,
+                        g.Why,
+                        g.FailedTrajectoryId
+                    ));
                 }
             ),
             ApiMethod.Create(
@@ -83,7 +93,10 @@ internal static class LearningMethods
                 {
                     var reflect = new TrajectoryCommands.Reflect(request.TaskType, request.Execution.ToText(), request.Outcome == "success", request.Insights);
                     return new Dto.PlaybookBullets(
-                        ApiResults.MapAll((await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(reflect, cancellationToken: ct)).Bullets, ApiResults.From)
+                        ApiResults.MapAll(
+                            (await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(reflect, cancellationToken: ct)).Bullets,
+                            ApiResults.From
+                        )
                     );
                 }
             ),
@@ -133,7 +146,8 @@ internal static class LearningMethods
         var remoteTopics = gossip.GetRemoteTopics(Topics.TrajectoriesPrefix);
         return
         [
-            .. localTopics.Union(remoteTopics.Keys)
+            .. localTopics
+                .Union(remoteTopics.Keys)
                 .Select(topic => (Name: topic[Topics.TrajectoriesPrefix.Length..], Topic: topic))
                 .Select(t => new Dto.KnownTaskType(
                     t.Name,

@@ -86,12 +86,18 @@ internal static class LedgerMethods
                 async (Dto.LedgerCloseRound _, CancellationToken ct) =>
                     ToApi(await actors.AskAsync<ActorKeys.Ledger, SettlementView>(new LedgerCommands.CloseRound(), cancellationToken: ct))
             ),
-            ApiMethod.Create((Dto.LedgerCredit request, CancellationToken ct) => CreditAsync(actors, new CreditCommands.Get(ParseCounterparty(request.Peer, self)), ct)),
+            ApiMethod.Create(
+                (Dto.LedgerCredit request, CancellationToken ct) => CreditAsync(actors, new CreditCommands.Get(ParseCounterparty(request.Peer, self)), ct)
+            ),
             ApiMethod.Create(
                 (Dto.LedgerLimit request, CancellationToken ct) =>
                     CreditAsync(
                         actors,
-                        new CreditCommands.SetLimit(ParseCounterparty(request.Peer, self), Currency.Parse(request.Currency), request.Limit?.ToAmount(request.Currency)),
+                        new CreditCommands.SetLimit(
+                            ParseCounterparty(request.Peer, self),
+                            Currency.Parse(request.Currency),
+                            request.Limit?.ToAmount(request.Currency)
+                        ),
                         ct
                     )
             ),
@@ -181,5 +187,13 @@ internal static class LedgerMethods
         );
 
     private static Dto.Credit ToApi(CreditView credit) =>
-        new(credit.Counterparty, credit.Limit.Currency, ToApi(credit.Limit), ToApi(credit.Used), ToApi(credit.Remaining), ToApi(credit.Promised), ToApi(credit.Position));
+        new(
+            credit.Counterparty,
+            credit.Limit.Currency,
+            ToApi(credit.Limit),
+            ToApi(credit.Used),
+            ToApi(credit.Remaining),
+            ToApi(credit.Promised),
+            ToApi(credit.Position)
+        );
 }

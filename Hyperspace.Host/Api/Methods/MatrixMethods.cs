@@ -32,14 +32,21 @@ internal static class MatrixMethods
                 async (Dto.MatrixUnregister request, CancellationToken ct) =>
                     new Dto.CapabilityName(
                         (
-                            await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.UnregisterCapability(request.Type, request.Name), cancellationToken: ct)
+                            await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(
+                                new ToolCommands.UnregisterCapability(request.Type, request.Name),
+                                cancellationToken: ct
+                            )
                         ).ToolId
                     )
             ),
             ApiMethod.Create(
                 async (Dto.MatrixFeedback request, CancellationToken ct) =>
                 {
-                    var feedback = new MatrixCommands.Feedback(GetCapabilityId(request), request.Query ?? request.Result?.Query ?? throw CreateMissingParameterError("query"), request.Vote);
+                    var feedback = new MatrixCommands.Feedback(
+                        GetCapabilityId(request),
+                        request.Query ?? request.Result?.Query ?? throw CreateMissingParameterError("query"),
+                        request.Vote
+                    );
                     return new Dto.Feedback((await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct)).Outcomes);
                 }
             ),
@@ -50,7 +57,8 @@ internal static class MatrixMethods
             ? throw JsonRpcException.BadParams("Pass either 'id' or 'result', not both.")
             : request.Id ?? request.Result?.Id ?? throw CreateMissingParameterError("id");
 
-    private static JsonRpcException CreateMissingParameterError(string name) => JsonRpcException.BadParams($"Missing parameter '{name}'. Pass it, or pass a complete matrix.search result as 'result'.");
+    private static JsonRpcException CreateMissingParameterError(string name) =>
+        JsonRpcException.BadParams($"Missing parameter '{name}'. Pass it, or pass a complete matrix.search result as 'result'.");
 
     private static Dto.Hit ToApi(MatrixHit hit, string query) =>
         new(

@@ -57,7 +57,9 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
             ),
             ApiMethod.Create(
                 async (Dto.MicropaymentsChannelTransferred request, CancellationToken ct) =>
-                    ToApi(await actors.AskAsync<ActorKeys.Transfers, ChannelTransferView>(new TransferCommands.Get(new(request.ChannelId)), cancellationToken: ct))
+                    ToApi(
+                        await actors.AskAsync<ActorKeys.Transfers, ChannelTransferView>(new TransferCommands.Get(new(request.ChannelId)), cancellationToken: ct)
+                    )
             ),
         ];
 
@@ -80,7 +82,9 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
         }
 
         var open = new PayerChannelCommands.Open(key, budget, chain);
-        return ApiResults.From(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(open, chain is null ? null : OnChainTimeout, cancellationToken));
+        return ApiResults.From(
+            await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(open, chain is null ? null : OnChainTimeout, cancellationToken)
+        );
     }
 
     private async Task<Dto.ChannelPayment> PayAsync(Dto.MicropaymentsChannelPay request, CancellationToken cancellationToken)
@@ -122,12 +126,17 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
     private async Task<Dto.Channel> RaiseDepositAsync(PayerChannelView current, ulong depositMicro, CancellationToken cancellationToken)
     {
         var topUp = new PayerChannelCommands.TopUp(current.ChannelKey, depositMicro, current.ChannelId) { ExpectedDepositMicro = current.Deposit.MicroUnits };
-        return ApiResults.From(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(topUp, current.OnChain ? OnChainTimeout : null, cancellationToken));
+        return ApiResults.From(
+            await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(topUp, current.OnChain ? OnChainTimeout : null, cancellationToken)
+        );
     }
 
     private async Task<Dto.Channel> CloseAsync(Dto.MicropaymentsChannelClose request, CancellationToken cancellationToken)
     {
-        if ((await GetTotalsAsync(cancellationToken)).Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is { Phase: ChannelPhase.Closed } closed)
+        if (
+            (await GetTotalsAsync(cancellationToken)).Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is
+            { Phase: ChannelPhase.Closed } closed
+        )
         {
             return ApiResults.From(closed);
         }
@@ -181,5 +190,13 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
         );
 
     private static Dto.ChannelTransfer ToApi(ChannelTransferView view) =>
-        new(view.ChannelId.Value, view.FromChainId, view.ToChainId, ApiResults.FormatEnum(view.Step), view.Moved.ToDecimal(), view.NewChannelId?.Value, view.Error);
+        new(
+            view.ChannelId.Value,
+            view.FromChainId,
+            view.ToChainId,
+            ApiResults.FormatEnum(view.Step),
+            view.Moved.ToDecimal(),
+            view.NewChannelId?.Value,
+            view.Error
+        );
 }

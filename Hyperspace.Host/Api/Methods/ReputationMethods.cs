@@ -33,7 +33,10 @@ internal static class ReputationMethods
         ];
 
     private static Task<ReputationView> GetAsync(PeerActors actors, string peerId, CancellationToken cancellationToken) =>
-        actors.AskAsync<ActorKeys.Reputation, ReputationView>(new ReputationCommands.Get(PeerIdParameter.Normalize(peerId, "peerId")), cancellationToken: cancellationToken);
+        actors.AskAsync<ActorKeys.Reputation, ReputationView>(
+            new ReputationCommands.Get(PeerIdParameter.Normalize(peerId, "peerId")),
+            cancellationToken: cancellationToken
+        );
 
     private static Dto.PeerReputation ToApi(ReputationView view) =>
         new(view.PeerId, ApiResults.RoundScore(view.Reputation), ApiResults.RoundScore(view.Weight), view.Quarantined);

@@ -33,7 +33,8 @@ internal static class StateMethods
                 async (Dto.StateList request, CancellationToken ct) =>
                 {
                     var sessions = await Task.Run(() => SessionList.GetNewest(options, request.Limit), ct);
-                    return (IReadOnlyList<Dto.ListedSession>)await Task.WhenAll(sessions.Select(async id => ToListedSession(await actors.GetSessionAsync(id.Value, ct))));
+                    return (IReadOnlyList<Dto.ListedSession>)
+                        await Task.WhenAll(sessions.Select(async id => ToListedSession(await actors.GetSessionAsync(id.Value, ct))));
                 }
             ),
             ApiMethod.Create(

@@ -24,7 +24,9 @@ internal static class TaskWorkers
     {
         if (client is null)
         {
-            throw JsonRpcException.BadParams("Serving tasks requires a streaming connection. Call this method on the WebSocket at /ws, or send 'Accept: application/x-ndjson'.");
+            throw JsonRpcException.BadParams(
+                "Serving tasks requires a streaming connection. Call this method on the WebSocket at /ws, or send 'Accept: application/x-ndjson'."
+            );
         }
 
         var workers = await actors.GetAsync<ActorKeys.Workers>(cancellationToken);

@@ -105,7 +105,9 @@ internal static class ToolMethods
                     return ApiResults.From(await actors.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + TimeoutMargin, ct), invoke.Params);
                 }
             ),
-            ApiMethod.Create((Dto.ToolStream request, INotificationSink? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)),
+            ApiMethod.Create(
+                (Dto.ToolStream request, INotificationSink? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)
+            ),
             ApiMethod.Create(
                 async (Dto.BridgeRegisterMcpServer request, CancellationToken ct) =>
                 {
@@ -127,7 +129,11 @@ internal static class ToolMethods
                             : isCommand ? StdioStartTimeout
                             : HttpStartTimeout,
                     };
-                    var registered = await actors.AskAsync<ActorKeys.Tools, McpServerRegistered>(command, command.StartTimeout + TimeoutMargin + TimeoutMargin, ct);
+                    var registered = await actors.AskAsync<ActorKeys.Tools, McpServerRegistered>(
+                        command,
+                        command.StartTimeout + TimeoutMargin + TimeoutMargin,
+                        ct
+                    );
                     return new Dto.BridgedTools(
                         registered.ToolIds,
                         registered.Skipped,

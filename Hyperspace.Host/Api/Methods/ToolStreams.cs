@@ -104,7 +104,9 @@ internal static class ToolStreams
             MaxPrice =
                 request.MaxPrice is not { } maxPrice ? null
                 : request.PerTokens is { } tokens ? new ToolPrice(maxPrice.ToAmount(currency), tokens)
-                : throw JsonRpcException.BadParams("'perTokens' is required with 'maxPrice'. Pass the number of tokens that the price applies to, as returned by tool.discover."),
+                : throw JsonRpcException.BadParams(
+                    "'perTokens' is required with 'maxPrice'. Pass the number of tokens that the price applies to, as returned by tool.discover."
+                ),
         };
     }
 }

@@ -23,7 +23,9 @@ internal static class BackgroundCommands
                 {
                     // A follower forwards API calls to the leader, so node.stop would stop the leader.
                     var process = await File.ReadAllTextAsync(standby, cancellationToken);
-                    throw new CommandException($"The process on {data} is a follower, and this command would stop the leader. To stop the follower, terminate process {process}.");
+                    throw new CommandException(
+                        $"The process on {data} is a follower, and this command would stop the leader. To stop the follower, terminate process {process}."
+                    );
                 }
 
                 using (var client = ApiClient.ForDataDirectory(data))
@@ -43,7 +45,9 @@ internal static class BackgroundCommands
                 }
                 catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
                 {
-                    throw new CommandException($"The peer is still running {StopTimeout.TotalSeconds} s after the stop request. Run 'hyperspace logs' for details.");
+                    throw new CommandException(
+                        $"The peer is still running {StopTimeout.TotalSeconds} s after the stop request. Run 'hyperspace logs' for details."
+                    );
                 }
 
                 if (!parsed.GetValue(CommonOptions.Json))
@@ -98,7 +102,10 @@ internal static class BackgroundCommands
 
     private static Command Connect()
     {
-        var address = new Argument<string>("MULTIADDR") { Description = "The other peer's address, as shown under 'listen' by 'hyperspace status' on that peer." };
+        var address = new Argument<string>("MULTIADDR")
+        {
+            Description = "The other peer's address, as shown under 'listen' by 'hyperspace status' on that peer.",
+        };
         return new Command("connect", "Connect to another peer and save its address.") { address }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("node.connect", new() { ["multiaddr"] = parsed.GetValue(address) }, ct),
             result => Console.Out.WriteLine($"Connected to {result!["peerId"]}.")

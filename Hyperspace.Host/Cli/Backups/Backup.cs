@@ -53,7 +53,12 @@ internal static class Backup
     /// <param name="onProgress">A callback that receives each file's name and size in bytes before the file is copied.</param>
     /// <param name="cancellationToken">A token that cancels the backup.</param>
     /// <exception cref="CommandException">The directory contains no peer, or its data cannot be read.</exception>
-    public static async Task<BackupManifest> WriteAsync(string dataDirectory, Stream archive, Action<string, long> onProgress, CancellationToken cancellationToken)
+    public static async Task<BackupManifest> WriteAsync(
+        string dataDirectory,
+        Stream archive,
+        Action<string, long> onProgress,
+        CancellationToken cancellationToken
+    )
     {
         if (!File.Exists(Path.Combine(dataDirectory, IdentityFileName)))
         {
@@ -77,7 +82,9 @@ internal static class Backup
             {
                 var file = new FileInfo(Path.Combine(dataDirectory, name));
                 onProgress(name, file.Length);
-                var source = Databases.Contains(name) ? await Task.Run(() => SnapshotDatabase(file.FullName, snapshotFolder.FullName), cancellationToken) : file.FullName;
+                var source = Databases.Contains(name)
+                    ? await Task.Run(() => SnapshotDatabase(file.FullName, snapshotFolder.FullName), cancellationToken)
+                    : file.FullName;
                 await using var from = File.OpenRead(source);
                 await using var entry = await zip.CreateEntry(name, CompressionLevel.Fastest).OpenAsync(cancellationToken);
                 await from.CopyToAsync(entry, cancellationToken);
@@ -105,7 +112,12 @@ internal static class Backup
     /// <param name="onProgress">A callback that receives each file's name and size in bytes before the file is written.</param>
     /// <param name="cancellationToken">A token that cancels the restore and leaves the directory unchanged.</param>
     /// <exception cref="CommandException">The directory is in use or not empty, or the archive is not a valid backup.</exception>
-    public static async Task<BackupManifest> RestoreAsync(Stream archive, string dataDirectory, Action<string, long> onProgress, CancellationToken cancellationToken)
+    public static async Task<BackupManifest> RestoreAsync(
+        Stream archive,
+        string dataDirectory,
+        Action<string, long> onProgress,
+        CancellationToken cancellationToken
+    )
     {
         using var target = new RestoreDirectory(dataDirectory, [.. Files, .. Databases, Path.TrimEndingDirectorySeparator(ThreadsFolder)]);
         try
@@ -145,7 +157,9 @@ internal static class Backup
 
     private static async Task<BackupManifest> ReadManifestAsync(ZipArchive zip, CancellationToken cancellationToken)
     {
-        await using var entry = await (zip.GetEntry(ManifestName) ?? throw new InvalidDataException($"{ManifestName} is missing.")).OpenAsync(cancellationToken);
+        await using var entry = await (zip.GetEntry(ManifestName) ?? throw new InvalidDataException($"{ManifestName} is missing.")).OpenAsync(
+            cancellationToken
+        );
         return await JsonSerializer.DeserializeAsync<BackupManifest>(entry, JsonSerializerOptions.Web, cancellationToken) switch
         {
             { Version: Version, PeerId: not null } manifest => manifest,
@@ -168,7 +182,9 @@ internal static class Backup
     private static void DeleteAbandonedSnapshots(string dataDirectory)
     {
         foreach (
-            var folder in new DirectoryInfo(dataDirectory).EnumerateDirectories(SnapshotFolderPrefix + "*").Where(folder => folder.CreationTimeUtc < DateTime.UtcNow.AddDays(-1))
+            var folder in new DirectoryInfo(dataDirectory)
+                .EnumerateDirectories(SnapshotFolderPrefix + "*")
+                .Where(folder => folder.CreationTimeUtc < DateTime.UtcNow.AddDays(-1))
         )
         {
             folder.Delete(recursive: true);

@@ -13,7 +13,12 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class AkkaCommand
 {
     public static Command Create() =>
-        new("akka", "Manage access to this peer for your other Akka.NET actor systems. Requires a peer started with --akka-listen.") { Allow(), Withdraw(), List() };
+        new("akka", "Manage access to this peer for your other Akka.NET actor systems. Requires a peer started with --akka-listen.")
+        {
+            Allow(),
+            Withdraw(),
+            List(),
+        };
 
     private static Command Allow()
     {
@@ -40,8 +45,12 @@ internal static class AkkaCommand
                     throw new CommandException($"Cannot write the key file: {e.Message} '{client}' was not granted access. Specify another file.");
                 }
 
-                PrintResult(parsed, client, $"Granted '{client}' access and wrote its key to {target}. Anyone with this file can spend this peer's funds. "
-                    + $"To revoke access, run 'hyperspace akka withdraw {client}'.");
+                PrintResult(
+                    parsed,
+                    client,
+                    $"Granted '{client}' access and wrote its key to {target}. Anyone with this file can spend this peer's funds. "
+                        + $"To revoke access, run 'hyperspace akka withdraw {client}'."
+                );
                 return Task.FromResult(0);
             }
         );

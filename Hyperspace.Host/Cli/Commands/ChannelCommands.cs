@@ -34,7 +34,10 @@ internal static class ChannelCommands
         var id = new Argument<string>("CHANNEL") { Description = "The channel ID, as shown by 'hyperspace channel list'." };
         var amount = CreateAmountArgument("AMOUNT", "The amount, such as 0.003.");
         var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };
-        var requestId = new Option<string?>("--request-id") { Description = "An idempotency key for the payment. Repeating a request ID never charges twice (default: a new ID)." };
+        var requestId = new Option<string?>("--request-id")
+        {
+            Description = "An idempotency key for the payment. Repeating a request ID never charges twice (default: a new ID).",
+        };
         return new Command("channel", "Manage payment channels.")
         {
             new Command("open", "Open a channel to a payee.") { payee, budget, currency, chain }.WithApiCall(

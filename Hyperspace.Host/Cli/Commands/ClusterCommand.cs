@@ -17,7 +17,12 @@ internal static class ClusterCommand
     private const string Pipe = "-";
 
     public static Command Create() =>
-        new("cluster", "Manage a peer that runs as several processes with failover. Start each process with --cluster and --database.") { Export(), Import(), Status() };
+        new("cluster", "Manage a peer that runs as several processes with failover. Start each process with --cluster and --database.")
+        {
+            Export(),
+            Import(),
+            Status(),
+        };
 
     private static Command Export()
     {
@@ -49,7 +54,11 @@ internal static class ClusterCommand
                 }
 
                 RunFileOperation(() => PrivateFiles.Write(target, keys.ToBytes()));
-                PrintResult(parsed, keys, $"Exported the keys of {keys.PeerId} to {target}. The file gives access to the peer's funds. Delete it after the import.");
+                PrintResult(
+                    parsed,
+                    keys,
+                    $"Exported the keys of {keys.PeerId} to {target}. The file gives access to the peer's funds. Delete it after the import."
+                );
                 return 0;
             }
         );
@@ -79,7 +88,11 @@ internal static class ClusterCommand
                     PrivateFiles.CreateDirectory(data);
                     keys.WriteTo(data);
                 });
-                PrintResult(parsed, keys, $"Imported the keys of {keys.PeerId} into {data}. Start this process with the same --cluster and --database as the other processes.");
+                PrintResult(
+                    parsed,
+                    keys,
+                    $"Imported the keys of {keys.PeerId} into {data}. Start this process with the same --cluster and --database as the other processes."
+                );
                 return 0;
             }
         );
@@ -96,7 +109,9 @@ internal static class ClusterCommand
             async (parsed, cancellationToken) =>
             {
                 var options = database.Read(parsed)
-                    ?? throw CommandException.Usage("No database is configured. Specify one with --database, HYPERSPACE_DATABASE or 'database' in config.json.");
+                    ?? throw CommandException.Usage(
+                        "No database is configured. Specify one with --database, HYPERSPACE_DATABASE or 'database' in config.json."
+                    );
                 IReadOnlyList<ProcessInfo> members;
                 try
                 {

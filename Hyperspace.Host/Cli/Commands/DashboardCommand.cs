@@ -26,7 +26,9 @@ internal static class DashboardCommand
                 var url = link!["url"]!.GetValue<string>();
                 Console.Out.WriteLine(url);
                 var isOpen = !parsed.GetValue(noOpen) && HasDesktop && TryOpen(url);
-                Console.Error.WriteLine(isOpen ? "Opened in your browser." : "Open this link in a browser on this machine. The link works once and expires in two minutes.");
+                Console.Error.WriteLine(
+                    isOpen ? "Opened in your browser." : "Open this link in a browser on this machine. The link works once and expires in two minutes."
+                );
             }
         );
     }

@@ -54,9 +54,11 @@ internal static class DoctorCommand
         using var waiting = ProgressIndicator.Start("Checking the peer and its dependencies");
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         return await GetDiagnosisAsync(data, cancellationToken)
-            ?? await new StoppedPeerDiagnosis(data, () => options.Read(GetEffectiveStartOptions(parsed, options, data)), DirectoryFindings.GetFreeBytes).DiagnoseAsync(
-                cancellationToken
-            );
+            ?? await new StoppedPeerDiagnosis(
+                data,
+                () => options.Read(GetEffectiveStartOptions(parsed, options, data)),
+                DirectoryFindings.GetFreeBytes
+            ).DiagnoseAsync(cancellationToken);
     }
 
     /// <summary>Requests a diagnosis from a running peer. Returns a warning if the peer runs an older version that does not support diagnostics.</summary>

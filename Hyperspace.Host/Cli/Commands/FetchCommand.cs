@@ -12,7 +12,11 @@ internal static class FetchCommand
     {
         var url = new Argument<string>("URL") { Description = "The URL to fetch. Must use https, except for servers on this machine." };
         var method = new Option<string>("--method") { Description = "The HTTP method.", DefaultValueFactory = _ => "GET" };
-        var header = new Option<string[]>("--header") { Description = "A request header, such as 'Accept: text/plain'. Can be repeated.", DefaultValueFactory = _ => [] };
+        var header = new Option<string[]>("--header")
+        {
+            Description = "A request header, such as 'Accept: text/plain'. Can be repeated.",
+            DefaultValueFactory = _ => [],
+        };
         header.Validators.Add(r =>
         {
             if (r.GetValueOrDefault<string[]>().FirstOrDefault(h => h.IndexOf(':', StringComparison.Ordinal) < 1) is { } invalid)

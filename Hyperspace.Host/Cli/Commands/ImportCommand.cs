@@ -21,7 +21,10 @@ internal static partial class ImportCommand
         {
             Description = "A transcript, a file of OTLP traces in JSON, or a folder of such files (default: the transcripts of Claude Code and Codex).",
         };
-        var taskType = new Option<string?>("--task-type") { Description = "The task type for all imported runs (default: derived from the tools that each run used)." };
+        var taskType = new Option<string?>("--task-type")
+        {
+            Description = "The task type for all imported runs (default: derived from the tools that each run used).",
+        };
         taskType.Validators.Add(r =>
         {
             if (r.GetValueOrDefault<string?>() is { } given && !TaskTypePattern().IsMatch(given))
@@ -29,7 +32,11 @@ internal static partial class ImportCommand
                 r.AddError("--task-type: invalid task type. Use 1 to 64 lowercase letters, digits, dots, underscores and hyphens, such as code-review.");
             }
         });
-        var limit = new Option<int>("--limit") { Description = $"The maximum number of runs to import, newest first (1 to {MaxRuns}).", DefaultValueFactory = _ => 20 };
+        var limit = new Option<int>("--limit")
+        {
+            Description = $"The maximum number of runs to import, newest first (1 to {MaxRuns}).",
+            DefaultValueFactory = _ => 20,
+        };
         limit.Validators.Add(r =>
         {
             if (r.GetValueOrDefault<int>() is < 1 or > MaxRuns)
@@ -38,7 +45,13 @@ internal static partial class ImportCommand
             }
         });
         var yes = new Option<bool>("--yes", "-y") { Description = "Record the runs without asking for confirmation." };
-        var import = new Command("import", "Import runs from other agents' transcripts. Previews the data to be shared and asks for confirmation.") { from, taskType, limit, yes }.WithHandler(
+        var import = new Command("import", "Import runs from other agents' transcripts. Previews the data to be shared and asks for confirmation.")
+        {
+            from,
+            taskType,
+            limit,
+            yes,
+        }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
@@ -144,7 +157,11 @@ internal static partial class ImportCommand
     /// <summary>Previews the data that would be shared for a run. Prints the error and returns null if the peer rejects the run.</summary>
     private static async Task<PreviewedRun?> PreviewAsync(ApiClient client, TranscriptRun run, string? taskType, CancellationToken cancellationToken)
     {
-        var parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations)));
+        var parameters = TranscriptRunConverter.ToRecordParameters(
+            run,
+            taskType,
+            new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations))
+        );
         try
         {
             var preview = (await client.CallAsync("selfImproving.preview", parameters, cancellationToken))!.AsObject();

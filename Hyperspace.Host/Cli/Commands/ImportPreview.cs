@@ -81,7 +81,8 @@ internal static partial class ImportPreview
         }
     }
 
-    private static IEnumerable<string> GetDistinctLessons(IEnumerable<PreviewedRun> runs) => runs.SelectMany(run => run.Lessons).Distinct(StringComparer.Ordinal);
+    private static IEnumerable<string> GetDistinctLessons(IEnumerable<PreviewedRun> runs) =>
+        runs.SelectMany(run => run.Lessons).Distinct(StringComparer.Ordinal);
 
     private static string FormatLine(JsonNode? value, int maxLength)
     {

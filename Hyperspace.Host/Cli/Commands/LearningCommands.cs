@@ -16,11 +16,16 @@ internal static class LearningCommands
 
     private static Argument<string> CreateTaskTypeArgument() => new("TASKTYPE") { Description = "The task type, such as docs-question." };
 
-    private static Option<int> CreateLimitOption(int defaultValue) => new("--limit") { Description = "The maximum number of results.", DefaultValueFactory = _ => defaultValue };
+    private static Option<int> CreateLimitOption(int defaultValue) =>
+        new("--limit") { Description = "The maximum number of results.", DefaultValueFactory = _ => defaultValue };
 
     private static Command TaskTypes()
     {
-        var query = new Argument<string?>("QUERY") { Description = "A task description to match (default: list all task types).", Arity = ArgumentArity.ZeroOrOne };
+        var query = new Argument<string?>("QUERY")
+        {
+            Description = "A task description to match (default: list all task types).",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var limit = CreateLimitOption(20);
         return new Command("task-types", "List the task types that this peer or its neighbors follow.") { query, limit }.WithApiCall(
             (parsed, client, ct) =>
@@ -102,7 +107,14 @@ internal static class LearningCommands
         var limit = new Option<int>("--limit") { Description = "The maximum number of playbook bullets.", DefaultValueFactory = _ => 8 };
         var tokens = new Option<int?>("--tokens") { Description = "The maximum number of tokens, counted with o200k (default: no limit)." };
         var session = new Option<string?>("--session") { Description = "The session that the run will be recorded with (default: none)." };
-        return new Command("context", "Show the playbook bullets and example runs for the next run. Include the printed contextId when you record that run.") { taskType, input, limit, tokens, session }.WithApiCall(
+        return new Command("context", "Show the playbook bullets and example runs for the next run. Include the printed contextId when you record that run.")
+        {
+            taskType,
+            input,
+            limit,
+            tokens,
+            session,
+        }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "learning.context",
@@ -124,7 +136,8 @@ internal static class LearningCommands
     {
         var run = new Argument<JsonObject>("JSON")
         {
-            Description = "The run as a JSON object, such as '{\"taskType\":\"greeting\",\"steps\":[{\"name\":\"echo\"}],\"reward\":1}'. "
+            Description =
+                "The run as a JSON object, such as '{\"taskType\":\"greeting\",\"steps\":[{\"name\":\"echo\"}],\"reward\":1}'. "
                 + "Use - to read from standard input.",
             CustomParser = ParseRun,
         };

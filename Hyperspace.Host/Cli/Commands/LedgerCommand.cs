@@ -23,7 +23,10 @@ internal static class LedgerCommand
 
     private static Command Balances()
     {
-        var prefix = new Option<string?>("--prefix") { Description = "Only show accounts with this prefix, such as 'peer:' or 'session:' (default: all accounts)." };
+        var prefix = new Option<string?>("--prefix")
+        {
+            Description = "Only show accounts with this prefix, such as 'peer:' or 'session:' (default: all accounts).",
+        };
         var (after, limit) = (CreateAfterOption("account"), CreateLimitOption());
         return new Command("balances", "Show account balances. Debits are positive and credits are negative.") { prefix, after, limit }.WithApiCall(
             (parsed, client, ct) =>
@@ -144,7 +147,10 @@ internal static class LedgerCommand
         var (peer, currency) = (CreatePeerArgument(), CreateCurrencyOption());
         var amount = new Argument<string>("AMOUNT") { Description = "The amount, such as 12.50." };
         amount.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
-        var reference = new Option<string?>("--reference") { Description = "A unique reference for the payment. A repeated reference is not counted twice (default: none)." };
+        var reference = new Option<string?>("--reference")
+        {
+            Description = "A unique reference for the payment. A repeated reference is not counted twice (default: none).",
+        };
         var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };
         return new Command(direction, description) { peer, amount, currency, reference, memo }.WithApiCall(
             (parsed, client, ct) =>
@@ -185,7 +191,9 @@ internal static class LedgerCommand
         Print.Table(settlement["lines"], ["counterparty", "currency", "net", "position"]);
     }
 
-    private static Option<string?> CreateAfterOption(string cursorName) => new("--after") { Description = $"Show the results after this {cursorName} (default: the first page)." };
+    private static Option<string?> CreateAfterOption(string cursorName) =>
+        new("--after") { Description = $"Show the results after this {cursorName} (default: the first page)." };
 
-    private static Option<int> CreateLimitOption() => new("--limit") { Description = "The maximum number of results (1 to 1000).", DefaultValueFactory = _ => 100 };
+    private static Option<int> CreateLimitOption() =>
+        new("--limit") { Description = "The maximum number of results (1 to 1000).", DefaultValueFactory = _ => 100 };
 }

@@ -8,18 +8,16 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class MatrixCommand
 {
     public static Command Create() =>
-        new("matrix", "Search, vote on and register the tools, skills and agents that peers offer.")
-        {
-            Search(),
-            Feedback(),
-            Register(),
-            Unregister(),
-        };
+        new("matrix", "Search, vote on and register the tools, skills and agents that peers offer.") { Search(), Feedback(), Register(), Unregister() };
 
     private static Command Search()
     {
         var query = new Argument<string>("QUERY") { Description = "A description of the task." };
-        var type = new Option<string[]>("--type") { Description = "Only show results of this type: tool, skill or agent. Can be repeated.", DefaultValueFactory = _ => [] };
+        var type = new Option<string[]>("--type")
+        {
+            Description = "Only show results of this type: tool, skill or agent. Can be repeated.",
+            DefaultValueFactory = _ => [],
+        };
         var limit = new Option<int>("--limit") { Description = "The maximum number of results.", DefaultValueFactory = _ => 10 };
         var command = new Command("search", "Find the tools, skills and agents that match a task.") { query, type, limit };
         return command.WithApiCall(
@@ -64,7 +62,10 @@ internal static class MatrixCommand
     private static Command Register()
     {
         var (type, name) = (CreateTypeArgument(), CreateNameArgument());
-        var description = new Argument<string>("DESCRIPTION") { Description = "A description of the skill or agent, written for the agents that search for it." };
+        var description = new Argument<string>("DESCRIPTION")
+        {
+            Description = "A description of the skill or agent, written for the agents that search for it.",
+        };
         var tag = new Option<string[]>("--tag") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };
         var command = new Command("register", "Publish one of this peer's skills or agents to the network.") { type, name, description, tag };
         return command.WithApiCall(
@@ -101,5 +102,6 @@ internal static class MatrixCommand
         return type;
     }
 
-    private static Argument<string> CreateNameArgument() => new("NAME") { Description = "The capability name: 1 to 128 letters, digits, underscores, dots and hyphens." };
+    private static Argument<string> CreateNameArgument() =>
+        new("NAME") { Description = "The capability name: 1 to 128 letters, digits, underscores, dots and hyphens." };
 }

@@ -36,7 +36,10 @@ internal static class MemoryCommand
     private static Command Recall()
     {
         var query = new Argument<string>("QUERY") { Description = "The search query." };
-        var network = new Option<bool>("--network") { Description = "Also search the notes that other peers share. Those peers see hashes of the query's words." };
+        var network = new Option<bool>("--network")
+        {
+            Description = "Also search the notes that other peers share. Those peers see hashes of the query's words.",
+        };
         var (session, tags) = (CreateSessionOption("Only search the notes of this session (default: all sessions)."), CreateTagOption());
         return new Command("recall", "Search notes, best match first.") { query, network, session, tags }.WithApiCall(
             (parsed, client, ct) =>
@@ -124,7 +127,10 @@ internal static class MemoryCommand
 
     private static Command Restore()
     {
-        var key = new Option<string?>("--key") { Description = "The encryption key of your private notes, as printed by 'hyperspace memory export --key' (default: this peer's current key)." };
+        var key = new Option<string?>("--key")
+        {
+            Description = "The encryption key of your private notes, as printed by 'hyperspace memory export --key' (default: this peer's current key).",
+        };
         return new Command("restore", "Restore your notes from the network after this peer lost its data.") { key }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("memory.restore", new JsonObject { ["key"] = parsed.GetValue(key) }, ct),
             Print.Fields

@@ -19,7 +19,8 @@ internal static class PlaybookCommand
     }
 
     /// <summary>The message that is printed for an empty playbook.</summary>
-    internal const string EmptyPlaybookMessage = "The playbook is empty. Record runs of this task type with 'hyperspace record', or follow it with 'hyperspace follow'.";
+    internal const string EmptyPlaybookMessage =
+        "The playbook is empty. Record runs of this task type with 'hyperspace record', or follow it with 'hyperspace follow'.";
 
     /// <summary>Formats bullets as <c>[id] helpful=N harmful=N :: text</c> lines under <c>## SECTION</c> headings, for people and models.</summary>
     internal static string FormatBullets(JsonArray bullets)

@@ -21,7 +21,11 @@ internal static class RatingCommands
 
     private static Command Rate()
     {
-        var value = new Argument<double>("VALUE") { Description = "The rating, from -1 (bad) to 1 (good).", CustomParser = parsed => ParseNumber(parsed.Tokens[0].Value) };
+        var value = new Argument<double>("VALUE")
+        {
+            Description = "The rating, from -1 (bad) to 1 (good).",
+            CustomParser = parsed => ParseNumber(parsed.Tokens[0].Value),
+        };
         value.Validators.Add(r =>
         {
             if (ParseNumber(r.Tokens[0].Value) is not (>= -1 and <= 1))
@@ -32,7 +36,10 @@ internal static class RatingCommands
         var peer = new Option<string?>("--peer") { Description = "Rate the peer with this ID." };
         var session = new Option<string?>("--session") { Description = "Rate the peers that were paid in this session." };
         var request = new Option<string?>("--request") { Description = "Rate the provider of the paid call whose receipt has this requestId." };
-        var command = new Command("rate", "Rate a peer's service. Requires one of --peer, --session or --request. Ratings backed by a payment receipt are shared with other peers.")
+        var command = new Command(
+            "rate",
+            "Rate a peer's service. Requires one of --peer, --session or --request. Ratings backed by a payment receipt are shared with other peers."
+        )
         {
             value,
             peer,
@@ -64,7 +71,8 @@ internal static class RatingCommands
     }
 
     // Always use a decimal point, as in JSON, regardless of the shell's locale.
-    private static double ParseNumber(string text) => double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
+    private static double ParseNumber(string text) =>
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
 
     private static void PrintReputation(JsonNode? view)
     {

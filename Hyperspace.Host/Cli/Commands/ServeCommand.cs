@@ -35,15 +35,28 @@ internal static class ServeCommand
             // Fail now. Otherwise every incoming task would fail.
             if (result.Tokens.FirstOrDefault()?.Value is { } name && !ProgramExists(name))
             {
-                result.AddError($"Program '{name}' not found. Pass the program and each of its arguments separately after --, for example: hyperspace task serve "
-                    + $"research -- python3 agent.py");
+                result.AddError(
+                    $"Program '{name}' not found. Pass the program and each of its arguments separately after --, for example: hyperspace task serve "
+                        + $"research -- python3 agent.py"
+                );
             }
         });
         var price = new Option<string>("--price") { Description = "The price per task, in USDC (default: free for a new task type)." };
         price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
-        var description = new Option<string>("--description") { Description = "A description of the service, written for other agents.", DefaultValueFactory = _ => "" };
+        var description = new Option<string>("--description")
+        {
+            Description = "A description of the service, written for other agents.",
+            DefaultValueFactory = _ => "",
+        };
         var concurrency = new Option<int>("--at-once") { Description = "The maximum number of tasks to run concurrently.", DefaultValueFactory = _ => 1 };
-        return new Command("serve", "Serve tasks from other agents by running a program for each task.") { type, program, price, description, concurrency }.WithHandler(
+        return new Command("serve", "Serve tasks from other agents by running a program for each task.")
+        {
+            type,
+            program,
+            price,
+            description,
+            concurrency,
+        }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var terms = new JsonObject
@@ -218,7 +231,10 @@ internal static class ServeCommand
         if (process.ExitCode != 0)
         {
             var errorText = (await errors).Trim();
-            return (null, errorText.Length == 0 ? $"The program exited with code {process.ExitCode}." : errorText[^Math.Min(errorText.Length, MaxErrorCharacters)..]);
+            return (
+                null,
+                errorText.Length == 0 ? $"The program exited with code {process.ExitCode}." : errorText[^Math.Min(errorText.Length, MaxErrorCharacters)..]
+            );
         }
 
         return (ParseOutput((await output).TrimEnd()), null);

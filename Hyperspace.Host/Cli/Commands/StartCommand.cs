@@ -68,7 +68,9 @@ internal static class StartCommand
 
                     if (peerOptions.Database?.Cluster is null)
                     {
-                        throw new CommandException("Another process is now running this peer. To enable failover between the processes, start both with --cluster NAME.");
+                        throw new CommandException(
+                            "Another process is now running this peer. To enable failover between the processes, start both with --cluster NAME."
+                        );
                     }
                 }
             }
@@ -80,8 +82,10 @@ internal static class StartCommand
     {
         if (options.Read(parsed).Options.Database?.Cluster is not null)
         {
-            throw CommandException.Usage("--detach cannot be combined with --cluster, because it waits until the peer is ready and a follower may wait for days. "
-                + "Use a service manager instead.");
+            throw CommandException.Usage(
+                "--detach cannot be combined with --cluster, because it waits until the peer is ready and a follower may wait for days. "
+                    + "Use a service manager instead."
+            );
         }
 
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
@@ -100,8 +104,8 @@ internal static class StartCommand
             parsed.GetValue(CommonOptions.Json)
                 ? info!.ToJsonString(JsonText.Plain)
                 : $"Started {info!["peerId"]} in the background. "
- + $"Stop it with 'hyperspace stop{(data == PeerLocation.DefaultDataDirectory ? "" : $" --data {data}")}'. "
- + $"Log file: {Path.Combine(data, BackgroundFiles.LogFileName)}"
+                    + $"Stop it with 'hyperspace stop{(data == PeerLocation.DefaultDataDirectory ? "" : $" --data {data}")}'. "
+                    + $"Log file: {Path.Combine(data, BackgroundFiles.LogFileName)}"
         );
         return 0;
     }

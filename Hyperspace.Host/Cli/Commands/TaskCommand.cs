@@ -60,7 +60,13 @@ internal static class TaskCommand
     private static Command Plan()
     {
         var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
-        return new Command("plan", "Generate a plan with the peer's planner model, without starting the task. Save the output and pass it to 'task run --plan'.") { task }.WithApiCall(
+        return new Command(
+            "plan",
+            "Generate a plan with the peer's planner model, without starting the task. Save the output and pass it to 'task run --plan'."
+        )
+        {
+            task,
+        }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("recursive.plan", new JsonObject { ["task"] = ParseJsonOrString(parsed.GetValue(task)!) }, ct),
             plan => Print.Lines(plan!.ToJsonString(Indented))
         );

@@ -31,8 +31,12 @@ internal static class ToolsCommand
     {
         var name = new Argument<string>("NAME") { Description = ApiRecord.GetHelp<ToolRegister>(nameof(ToolRegister.Name)) };
         var description = new Argument<string>("DESCRIPTION") { Description = ApiRecord.GetHelp<ToolRegister>(nameof(ToolRegister.Description)) };
-        var url = new Option<string?>("--url") { Description = "The URL of the HTTP server that implements the tool. Parameters are posted to this URL (see docs/tools.md). "
-            + "Required unless --builtin is specified." };
+        var url = new Option<string?>("--url")
+        {
+            Description =
+                "The URL of the HTTP server that implements the tool. Parameters are posted to this URL (see docs/tools.md). "
+                + "Required unless --builtin is specified.",
+        };
         var header = CreateKeyValueOption("--header", ':', "A header to send with each request, such as 'Authorization: Bearer …'. Can be repeated.");
         var builtin = new Option<string?>("--builtin") { Description = ApiRecord.GetHelp<ToolProvider>(nameof(ToolProvider.Tool)) };
         var folder = new Option<DirectoryInfo?>("--folder") { Description = "With --builtin, the folder whose files callers may read (default: none)." };
@@ -94,12 +98,21 @@ internal static class ToolsCommand
 
     private static Command Price()
     {
-        var (name, price) = (CreateNameArgument(), new Argument<string>("PRICE") { Description = "The new price, in the tool's existing unit (per call or per number of tokens). Use 0 to make the tool free." });
+        var (name, price) = (
+            CreateNameArgument(),
+            new Argument<string>("PRICE")
+            {
+                Description = "The new price, in the tool's existing unit (per call or per number of tokens). Use 0 to make the tool free.",
+            }
+        );
         price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         return new Command("price", "Change a tool's price.") { name, price }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync("tool.price", new JsonObject { ["name"] = parsed.GetValue(name), ["price"] = ParseAmount(parsed.GetValue(price)) }, ct),
-            (parsed, result) => Console.Out.WriteLine($"{result!["toolId"]} now costs {parsed.GetValue(price)}. Callers are never charged more than the price that they approved.")
+            (parsed, result) =>
+                Console.Out.WriteLine(
+                    $"{result!["toolId"]} now costs {parsed.GetValue(price)}. Callers are never charged more than the price that they approved."
+                )
         );
     }
 
@@ -116,18 +129,23 @@ internal static class ToolsCommand
     {
         var server = new Argument<string[]>("SERVER")
         {
-            Description = "The MCP server's URL, or -- followed by the command that starts the server, such as -- npx -y @modelcontextprotocol/server-everything.",
+            Description =
+                "The MCP server's URL, or -- followed by the command that starts the server, such as -- npx -y @modelcontextprotocol/server-everything.",
             Arity = ArgumentArity.OneOrMore,
         };
         var tool = new Option<string[]>("--tool")
         {
             Description =
                 "The name of a server tool to offer to other peers. Can be repeated. "
-                    + "'*' offers all tools, including tools that write or delete data. Omit this option to list the available tools.",
+                + "'*' offers all tools, including tools that write or delete data. Omit this option to list the available tools.",
             DefaultValueFactory = _ => [],
         };
         var environment = CreateKeyValueOption("--env", '=', "An environment variable for the server command, such as TOKEN=…. Can be repeated.");
-        var header = CreateKeyValueOption("--header", ':', "A header to send with each request to the server's URL, such as 'Authorization: Bearer …'. Can be repeated.");
+        var header = CreateKeyValueOption(
+            "--header",
+            ':',
+            "A header to send with each request to the server's URL, such as 'Authorization: Bearer …'. Can be repeated."
+        );
         var stateless = new Option<bool>("--stateless")
         {
             Description = "Declare that the server command has no state between calls, so that this peer's follower processes can also run it.",
@@ -147,7 +165,8 @@ internal static class ToolsCommand
             {
                 var serverArguments = parsed.GetValue(server)!;
                 var isUrl =
-                    serverArguments[0].StartsWith("http://", StringComparison.OrdinalIgnoreCase) || serverArguments[0].StartsWith("https://", StringComparison.OrdinalIgnoreCase);
+                    serverArguments[0].StartsWith("http://", StringComparison.OrdinalIgnoreCase)
+                    || serverArguments[0].StartsWith("https://", StringComparison.OrdinalIgnoreCase);
                 return client.CallAsync(
                     "bridge.registerMCPServer",
                     new JsonObject
@@ -197,8 +216,16 @@ internal static class ToolsCommand
     {
         var by = new Option<string>("--by") { Description = "Group the income by tool, buyer or day.", DefaultValueFactory = _ => "tool" };
         by.AcceptOnlyFromAmong("tool", "buyer", "day");
-        var since = new Option<DateOnly?>("--since") { Description = "Only include income from this UTC date on, such as 2026-12-31 (default: all time).", CustomParser = ParseDate };
-        var limit = new Option<int>("--limit") { Description = "The maximum number of rows. The largest amounts or the newest days are shown.", DefaultValueFactory = _ => 100 };
+        var since = new Option<DateOnly?>("--since")
+        {
+            Description = "Only include income from this UTC date on, such as 2026-12-31 (default: all time).",
+            CustomParser = ParseDate,
+        };
+        var limit = new Option<int>("--limit")
+        {
+            Description = "The maximum number of rows. The largest amounts or the newest days are shown.",
+            DefaultValueFactory = _ => 100,
+        };
         return new Command("income", "Show this peer's income, net of refunds.") { by, since, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(

@@ -47,7 +47,9 @@ internal static partial class MisspelledOptions
 
         // Echo only plain words, because other tokens may be passwords.
         var word = parsed.UnmatchedTokens is [var first, ..] && first.All(c => c is '-' || char.IsAsciiLetterLower(c)) ? first : "";
-        var (kind, names) = word.StartsWith('-') ? ("option", GetOptionNames(command)) : ("command", command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name));
+        var (kind, names) = word.StartsWith('-')
+            ? ("option", GetOptionNames(command))
+            : ("command", command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name));
         return word.Length > 0 && NameSuggestions.FindClosest(word, names) is { } suggestion ? $"Unknown {kind} '{word}'. Did you mean '{suggestion}'?" : null;
     }
 

@@ -64,7 +64,11 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         Require(DemoReport.GetSuccessRate(before) < 1, "Demo failed: C answered every question on its own, so there was nothing to learn.");
 
         var toolForA = await RunStepAsync("discover", () => DiscoverAsync(a, cancellationToken), t => $"A finds {GetToolName(t)} on B through the {t["tier"]}");
-        var runsOfA = await RunStepAsync("run, settle", () => SolveAllAsync(new DocsAgent(a), QuestionsOfA, toolForA, tries: 4, cancellationToken), DescribeRuns);
+        var runsOfA = await RunStepAsync(
+            "run, settle",
+            () => SolveAllAsync(new DocsAgent(a), QuestionsOfA, toolForA, tries: 4, cancellationToken),
+            DescribeRuns
+        );
         Require(QuestionsOfA.All(q => runsOfA.Any(r => r.Question == q && r.Solved)), "Demo failed: A did not answer all its questions.");
 
         var (context, receivedRuns) = await RunStepAsync(

@@ -107,7 +107,9 @@ internal sealed class DocsAgent(ChildPeer peer)
             if (step?["input"] is JsonObject used && exemplar["input"] is JsonValue exemplarInput)
             {
                 return new JsonObject(
-                    used.Select(p => KeyValuePair.Create(p.Key, JsonNode.DeepEquals(p.Value, exemplarInput) ? JsonValue.Create(question.Text) : p.Value?.DeepClone()))
+                    used.Select(p =>
+                        KeyValuePair.Create(p.Key, JsonNode.DeepEquals(p.Value, exemplarInput) ? JsonValue.Create(question.Text) : p.Value?.DeepClone())
+                    )
                 );
             }
         }

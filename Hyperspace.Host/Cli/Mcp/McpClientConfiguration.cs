@@ -13,7 +13,8 @@ namespace Hyperspace.Host.Cli.Mcp;
 internal sealed record McpClientConfiguration(string Name, string Title, string File, string ServersProperty)
 {
     /// <summary>The supported clients and the locations of their configuration files.</summary>
-    public static IReadOnlyList<McpClientConfiguration> All { get; } = CreateKnownClients(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), GetApplicationDataFolder());
+    public static IReadOnlyList<McpClientConfiguration> All { get; } =
+        CreateKnownClients(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), GetApplicationDataFolder());
 
     /// <summary>Returns the configuration file's contents with this server added. All other settings are preserved.</summary>
     /// <param name="text">The file's current contents, or null if the file does not exist.</param>
@@ -25,7 +26,9 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
         JsonObject configuration;
         try
         {
-            configuration = string.IsNullOrWhiteSpace(text) ? [] : StrictJson.ParseNode(text) as JsonObject ?? throw new JsonException("expected a JSON object");
+            configuration = string.IsNullOrWhiteSpace(text)
+                ? []
+                : StrictJson.ParseNode(text) as JsonObject ?? throw new JsonException("expected a JSON object");
         }
         catch (JsonException e)
         {

@@ -17,8 +17,7 @@ internal static class McpCommand
         var budget = new Option<string?>("--budget") { Description = $"The agent's total budget, in USDC (default: {AgentRunCache.DefaultBudget})." };
         var run = new Option<string?>("--run")
         {
-            Description =
-                "A run ID that lets several processes share one budget and call history (default: a new ID per process). [env: HYPERSPACE_RUN]",
+            Description = "A run ID that lets several processes share one budget and call history (default: a new ID per process). [env: HYPERSPACE_RUN]",
         };
         var pin = CreatePinOption();
         return new Command(Name, "Run an MCP server over standard input and output. MCP clients start this command.")

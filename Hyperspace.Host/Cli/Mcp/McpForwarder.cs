@@ -91,7 +91,9 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
             var mayHaveArrived = failure is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
             if (attempt == MaxAttempts || (mayHaveArrived && !IsIdempotent(message, method)))
             {
-                throw new PeerUnreachableException($"The connection to the peer at {peer.Url} was lost ({failure.Message}). Call the status tool before you retry the call.");
+                throw new PeerUnreachableException(
+                    $"The connection to the peer at {peer.Url} was lost ({failure.Message}). Call the status tool before you retry the call."
+                );
             }
 
             failed = peer;

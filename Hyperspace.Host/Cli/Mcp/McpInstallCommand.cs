@@ -60,8 +60,10 @@ internal static class McpInstallCommand
                     return 0;
                 }
 
-                Console.Out.WriteLine($"This entry will be written to the {(before is null ? "new" : "existing")} file {configuration.File}, under "
-                    + $"\"{configuration.ServersProperty}\":");
+                Console.Out.WriteLine(
+                    $"This entry will be written to the {(before is null ? "new" : "existing")} file {configuration.File}, under "
+                        + $"\"{configuration.ServersProperty}\":"
+                );
                 Console.Out.WriteLine(entry);
                 if (!parsed.GetValue(yes) && !Confirm())
                 {
@@ -106,7 +108,8 @@ internal static class McpInstallCommand
         try
         {
             var found = (await api.CallAsync(new ToolDiscover(id[(id.LastIndexOf('/') + 1)..], Limit: 100), cancellationToken)).List!;
-            var tool = found.FirstOrDefault(t => t.Id == id) ?? throw new CommandException($"Tool '{id}' not found. Run 'hyperspace discover' to list tool IDs.");
+            var tool = found.FirstOrDefault(t => t.Id == id)
+                ?? throw new CommandException($"Tool '{id}' not found. Run 'hyperspace discover' to list tool IDs.");
             Console.Out.WriteLine($"{tool.Id} ({PinnedTool.FormatPrice(tool)}): {Print.EscapeLine(tool.Description)}");
             return $"{id}#{PinnedTool.ComputeFingerprint(tool)}";
         }

@@ -63,7 +63,11 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
         }
         catch (JsonException e)
         {
-            await RespondAsync(null, "error", new JsonObject { ["code"] = ParseError, ["message"] = $"Parse error: each line must be one JSON-RPC message. {e.Message}" });
+            await RespondAsync(
+                null,
+                "error",
+                new JsonObject { ["code"] = ParseError, ["message"] = $"Parse error: each line must be one JSON-RPC message. {e.Message}" }
+            );
             return;
         }
 

@@ -24,15 +24,8 @@ internal static class NetCommand
             Description = "Multiaddr to listen on; may be repeated (default: /ip4/127.0.0.1/tcp/0).",
             AllowMultipleArgumentsPerToken = true,
         };
-        var seed = new Option<string?>("--seed")
-        {
-            Description = "Integer seed for a deterministic peer key. Use it for testing only.",
-        };
-        var protocol = new Option<string>("--dht-protocol")
-        {
-            Description = "DHT protocol id.",
-            DefaultValueFactory = _ => new KademliaOptions().ProtocolId,
-        };
+        var seed = new Option<string?>("--seed") { Description = "Integer seed for a deterministic peer key. Use it for testing only." };
+        var protocol = new Option<string>("--dht-protocol") { Description = "DHT protocol id.", DefaultValueFactory = _ => new KademliaOptions().ProtocolId };
         var mode = new Option<string>("--dht-mode")
         {
             Description = "DHT mode: server, or client to query without storing records for other peers.",
@@ -90,7 +83,9 @@ internal static class NetCommand
             : throw CommandException.Usage($"--seed: invalid value '{text}'. Use an integer from 0 to {ulong.MaxValue}.");
 
     private static string ParseProtocolId(string text) =>
-        text.Length > 1 && text[0] == '/' ? text : throw CommandException.Usage($"--dht-protocol: invalid protocol id '{text}'. Use an id such as /ipfs/kad/1.0.0.");
+        text.Length > 1 && text[0] == '/'
+            ? text
+            : throw CommandException.Usage($"--dht-protocol: invalid protocol id '{text}'. Use an id such as /ipfs/kad/1.0.0.");
 
     private static T ParseChoice<T>(string option, string text, params (string Name, T Value)[] choices)
     {

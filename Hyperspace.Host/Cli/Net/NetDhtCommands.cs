@@ -19,7 +19,8 @@ internal sealed class NetDhtCommands(IContentRouting routing)
 
     public async Task<NetReply> PutAsync(NetRequest request, CancellationToken cancellationToken)
     {
-        var value = request.ValueBase64 ?? Encoding.UTF8.GetBytes(request.Value ?? throw new NetRequestException("value: either value or valueBase64 is required."));
+        var value = request.ValueBase64
+            ?? Encoding.UTF8.GetBytes(request.Value ?? throw new NetRequestException("value: either value or valueBase64 is required."));
         var start = Stopwatch.GetTimestamp();
         var stored = await routing.PutValueAsync(GetKey(request), value, cancellationToken);
         return new StoredReply(stored, Stopwatch.GetElapsedTime(start).TotalMilliseconds);

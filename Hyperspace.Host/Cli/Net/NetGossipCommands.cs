@@ -67,7 +67,9 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
     }
 
     public NetReply GetScores(NetRequest request, IEnumerable<PeerId> connected) =>
-        new ScoreReply([.. (request.Peer is null ? connected : [NetCommandDispatcher.RequirePeerId(request)]).Select(p => new ScoreLine(p.ToString(), pubSub.GetScore(p)))]);
+        new ScoreReply([
+            .. (request.Peer is null ? connected : [NetCommandDispatcher.RequirePeerId(request)]).Select(p => new ScoreLine(p.ToString(), pubSub.GetScore(p))),
+        ]);
 
     public async Task<NetReply> PublishAsync(NetRequest request, CancellationToken cancellationToken)
     {
@@ -79,7 +81,13 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
             return new PublishReply(1, Stopwatch.GetElapsedTime(start).TotalMilliseconds, pubSub.GetSubscribers(topic).Count, Convert.ToBase64String(id.Span));
         }
 
-        var size = NetCommandDispatcher.RequireInRange(request.Size ?? throw new NetRequestException("data: one of data, dataBase64 or size is required."), "size", 0, 0, 1 << 20);
+        var size = NetCommandDispatcher.RequireInRange(
+            request.Size ?? throw new NetRequestException("data: one of data, dataBase64 or size is required."),
+            "size",
+            0,
+            0,
+            1 << 20
+        );
         var count = NetCommandDispatcher.RequireInRange(request.Count, "count", 1, 1, int.MaxValue);
         if (request.Rate is { } rate and not (> 0 and <= MaxRate))
         {

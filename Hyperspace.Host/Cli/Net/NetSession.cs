@@ -149,7 +149,12 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         {
             if (_running.Count >= MaxInFlightCommands)
             {
-                output.Write(new FailureReply($"Too many commands in flight; the maximum is {MaxInFlightCommands}. Wait for a response before sending another command.") { Id = request.Id });
+                output.Write(
+                    new FailureReply($"Too many commands in flight; the maximum is {MaxInFlightCommands}. Wait for a response before sending another command.")
+                    {
+                        Id = request.Id,
+                    }
+                );
                 return;
             }
 

@@ -74,11 +74,15 @@ internal static class ChainsFile
     private static ChainOptions ParseChain(ConfigNode node)
     {
         node.RejectUnknownMembers("chain", "chainId", "rpcUrl", "token", "escrow", "legacyEscrow", "confirmations", "maxFeeGwei");
-        var name = node.GetString("chain") ?? throw node.CreateError("chain", "is missing. Specify base, arbitrum, a1, or a custom name together with chainId and token");
+        var name = node.GetString("chain")
+            ?? throw node.CreateError("chain", "is missing. Specify base, arbitrum, a1, or a custom name together with chainId and token");
         var known = KnownChains.Find(name);
         var id = node.GetNumber("chainId", 1, long.MaxValue)
             ?? known?.ChainId
-            ?? throw node.CreateError("chainId", $"is missing, and '{name}' is not a built-in chain ({string.Join(", ", KnownChains.All.Select(k => k.Name))}). Specify the chain's ID");
+            ?? throw node.CreateError(
+                "chainId",
+                $"is missing, and '{name}' is not a built-in chain ({string.Join(", ", KnownChains.All.Select(k => k.Name))}). Specify the chain's ID"
+            );
         if (known is not null && id != known.ChainId)
         {
             throw node.CreateError("chainId", $"is {id}, but the ID of {known.Name} is {known.ChainId}. Remove chainId, or give the chain another name");
@@ -165,7 +169,9 @@ internal static class ChainsFile
         public ConfigNode GetObject(string member) => new(_object[member], $"{path}: {member}");
 
         public IEnumerable<ConfigNode> GetArray(string member) =>
-            _object[member] is JsonArray items ? items.Select((item, i) => new ConfigNode(item, $"{path}: {member}[{i}]")) : throw CreateError(member, "must be an array");
+            _object[member] is JsonArray items
+                ? items.Select((item, i) => new ConfigNode(item, $"{path}: {member}[{i}]"))
+                : throw CreateError(member, "must be an array");
 
         public CommandException CreateError(string member, string problem) => CommandException.Usage($"{path}: {member} {problem}.");
     }

@@ -47,7 +47,8 @@ internal sealed class ConfigurationFile
         try
         {
             var values =
-                StrictJson.ParseNode(text, LenientJson) as JsonObject ?? throw CommandException.Usage($"{source}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
+                StrictJson.ParseNode(text, LenientJson) as JsonObject
+                ?? throw CommandException.Usage($"{source}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
             return NameSuggestions.Validate(values.Select(m => m.Key), KnownSettings.Value, "setting") is { } unknown
                 ? throw CommandException.Usage($"{source}: {unknown}")
                 : values;

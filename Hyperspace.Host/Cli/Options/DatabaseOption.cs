@@ -16,7 +16,7 @@ internal sealed class DatabaseOption
         {
             Description =
                 "Store the journals in PostgreSQL at postgres://USER:PASSWORD@HOST/NAME. Other users of this machine can see command lines, so "
-                    + "prefer the environment variable or config.json (default: none, journals are stored in files). [env: HYPERSPACE_DATABASE]",
+                + "prefer the environment variable or config.json (default: none, journals are stored in files). [env: HYPERSPACE_DATABASE]",
         };
 
     /// <summary>The <c>--cluster</c> option, which specifies the cluster name.</summary>
@@ -25,7 +25,7 @@ internal sealed class DatabaseOption
         {
             Description =
                 "The name of the cluster to join for failover. This process is a follower while another process leads, and can become the leader "
-                    + "when that process stops. Requires --database (default: none). [env: HYPERSPACE_CLUSTER]",
+                + "when that process stops. Requires --database (default: none). [env: HYPERSPACE_CLUSTER]",
         };
 
     /// <summary>The <c>--cluster-listen</c> option, which specifies the endpoint that the other processes connect to.</summary>
@@ -34,8 +34,8 @@ internal sealed class DatabaseOption
         {
             Description =
                 "The HOST:PORT that the other cluster processes connect to, to share the peer's work and API. Also uses the next port; 'off' "
-                    + "disables listening. Requires --cluster (default: free ports on the private network that leads to the database). "
-                    + "[env: HYPERSPACE_CLUSTER_LISTEN]",
+                + "disables listening. Requires --cluster (default: free ports on the private network that leads to the database). "
+                + "[env: HYPERSPACE_CLUSTER_LISTEN]",
         };
 
     /// <summary>Reads the database options, or returns null if no database is configured.</summary>
@@ -54,12 +54,16 @@ internal sealed class DatabaseOption
         {
             return cluster.Length == 0
                 ? null
-                : throw CommandException.Usage($"{clusterSource}: a cluster requires a shared database. Specify one with --database postgres://USER:PASSWORD@HOST/NAME.");
+                : throw CommandException.Usage(
+                    $"{clusterSource}: a cluster requires a shared database. Specify one with --database postgres://USER:PASSWORD@HOST/NAME."
+                );
         }
 
         if (cluster.Length > MaxClusterNameLength || cluster.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('-' or '_' or '.')))
         {
-            throw CommandException.Usage($"{clusterSource}: invalid cluster name. Use at most {MaxClusterNameLength} letters, digits, dots, hyphens and underscores.");
+            throw CommandException.Usage(
+                $"{clusterSource}: invalid cluster name. Use at most {MaxClusterNameLength} letters, digits, dots, hyphens and underscores."
+            );
         }
 
         if (!DatabaseUrl.TryParse(address, out var url, out var error))
@@ -69,6 +73,9 @@ internal sealed class DatabaseOption
 
         return cluster.Length == 0
             ? new DatabaseOptions(url)
-            : new DatabaseOptions(url, cluster) { Listen = listen.Text == Off ? null : StartOptions.ParseEndpoint(listen) ?? ClusterAddress.FromDatabaseRoute(url) };
+            : new DatabaseOptions(url, cluster)
+            {
+                Listen = listen.Text == Off ? null : StartOptions.ParseEndpoint(listen) ?? ClusterAddress.FromDatabaseRoute(url),
+            };
     }
 }

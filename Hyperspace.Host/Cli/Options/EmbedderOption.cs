@@ -15,9 +15,9 @@ internal sealed class EmbedderOption
         {
             Description =
                 $"The embedding model for searching capabilities and notes: openai=http://127.0.0.1:8000/v1,model=NAME, "
-                    + $"ollama=http://127.0.0.1:11434,model=NAME or {OnnxSyntax}. Set {ModelEndpointOption.KeyVariable} if the endpoint needs an API key, and "
-                    + $"HYPERSPACE_ONNXRUNTIME to the ONNX Runtime library's path if it is not found (default: none, search uses words and character "
-                    + $"n-grams). [env: HYPERSPACE_EMBEDDER]",
+                + $"ollama=http://127.0.0.1:11434,model=NAME or {OnnxSyntax}. Set {ModelEndpointOption.KeyVariable} if the endpoint needs an API key, and "
+                + $"HYPERSPACE_ONNXRUNTIME to the ONNX Runtime library's path if it is not found (default: none, search uses words and character "
+                + $"n-grams). [env: HYPERSPACE_EMBEDDER]",
         };
 
     /// <summary>Reads the embedding model, or returns null if none is configured.</summary>

@@ -18,7 +18,8 @@ internal sealed class LocalToolsOption
     public Option<string?> Selection { get; } =
         new("--local-tools")
         {
-            Description = "The built-in tools to enable for this peer's own agents: all or none. Other peers cannot see these tools (default: all). "
+            Description =
+                "The built-in tools to enable for this peer's own agents: all or none. Other peers cannot see these tools (default: all). "
                 + "[env: HYPERSPACE_LOCAL_TOOLS]",
         };
 
@@ -28,7 +29,7 @@ internal sealed class LocalToolsOption
         {
             Description =
                 "A folder that the local tools may read. Can be repeated (default: the working directory, unless it is the home directory or "
-                    + "above). [env: HYPERSPACE_TOOL_FOLDER, comma-separated]",
+                + "above). [env: HYPERSPACE_TOOL_FOLDER, comma-separated]",
         };
 
     /// <summary>The <c>--search-url</c> option.</summary>
@@ -37,7 +38,7 @@ internal sealed class LocalToolsOption
         {
             Description =
                 "The search endpoint for the web-research tool: a MediaWiki api.php or SearXNG /search URL (default: Wikipedia). "
-                    + "[env: HYPERSPACE_SEARCH_URL]",
+                + "[env: HYPERSPACE_SEARCH_URL]",
         };
 
     /// <summary>Reads the local tool options, or returns null if the local tools are disabled.</summary>
@@ -49,7 +50,9 @@ internal sealed class LocalToolsOption
         var url = Uri.TryCreate(search.Text, UriKind.Absolute, out var address) && address.Scheme is "http" or "https" ? address : null;
         if (search.Text.Length > 0 && url is null)
         {
-            throw CommandException.Usage($"{search.Source}: invalid search URL '{search.Text}'. Specify an http or https URL, such as https://searx.example/search.");
+            throw CommandException.Usage(
+                $"{search.Source}: invalid search URL '{search.Text}'. Specify an http or https URL, such as https://searx.example/search."
+            );
         }
 
         return selection.Text switch

@@ -13,7 +13,10 @@ internal sealed class LogOptions
 
     /// <summary>The <c>--log</c> option.</summary>
     public Option<string?> Level { get; } =
-        new("--log") { Description = "Minimum level to log to stderr: Debug, Information, Warning or Error (environment: HYPERSPACE_LOG; default: Information)." };
+        new("--log")
+        {
+            Description = "Minimum level to log to stderr: Debug, Information, Warning or Error (environment: HYPERSPACE_LOG; default: Information).",
+        };
 
     /// <summary>The <c>--log-format</c> option.</summary>
     public Option<string?> Format { get; } =

@@ -19,7 +19,7 @@ internal sealed class ModelEndpointOption(string name, string variable, string p
         {
             Description =
                 $"{purpose} Use openai=http://127.0.0.1:8000/v1,model=NAME or ollama=http://127.0.0.1:11434,model=NAME, and set {KeyVariable} if the "
-                    + $"endpoint needs an API key (default: none). [env: HYPERSPACE_{variable}]",
+                + $"endpoint needs an API key (default: none). [env: HYPERSPACE_{variable}]",
         };
 
     /// <summary>Reads the model endpoint, or returns null if none is configured.</summary>

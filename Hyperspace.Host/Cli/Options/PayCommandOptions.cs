@@ -13,7 +13,10 @@ internal sealed class PayCommandOptions
     private static readonly PayOptions Default = new() { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
 
     public Option<string?> Listen { get; } =
-        CreateOption("--pay-listen", "Sell priced tools over HTTP 402 (MPP and x402) at IP:PORT. Requires a configured chain (default: off). [env: HYPERSPACE_PAY_LISTEN]");
+        CreateOption(
+            "--pay-listen",
+            "Sell priced tools over HTTP 402 (MPP and x402) at IP:PORT. Requires a configured chain (default: off). [env: HYPERSPACE_PAY_LISTEN]"
+        );
 
     public Option<string?> Url { get; } =
         CreateOption("--pay-url", "The public URL that clients use to reach --pay-listen (default: http://IP:PORT). [env: HYPERSPACE_PAY_URL]");
@@ -40,8 +43,11 @@ internal sealed class PayCommandOptions
         );
 
     public Option<string?> Rate { get; } =
-        CreateOption("--pay-rate", $"With --pay-listen, the rate limit in requests per second per client address (default: {Default.RequestsPerSecond}). "
-            + $"[env: HYPERSPACE_PAY_RATE]");
+        CreateOption(
+            "--pay-rate",
+            $"With --pay-listen, the rate limit in requests per second per client address (default: {Default.RequestsPerSecond}). "
+                + $"[env: HYPERSPACE_PAY_RATE]"
+        );
 
     /// <summary>All <c>--pay-*</c> options, to add to the command.</summary>
     public IReadOnlyList<Option> All => [Listen, Url, MaxUnsettled, SettleAt, SettleAfter, Rate];

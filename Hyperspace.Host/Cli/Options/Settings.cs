@@ -27,7 +27,8 @@ internal sealed class Settings
 
     /// <summary>Returns the settings for a parsed command line.</summary>
     /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
-    public static Settings For(ParseResult parsed) => Cache.GetValue(parsed, p => new Settings(ConfigurationFile.Read(p.GetValue(CommonOptions.Data)!.FullName)));
+    public static Settings For(ParseResult parsed) =>
+        Cache.GetValue(parsed, p => new Settings(ConfigurationFile.Read(p.GetValue(CommonOptions.Data)!.FullName)));
 
     /// <summary>The path of the configuration file, which might not exist.</summary>
     public string File => _file.Path;

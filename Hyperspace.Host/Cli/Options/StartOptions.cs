@@ -34,14 +34,14 @@ internal sealed class StartOptions
     {
         Description =
             "The peer's role: 'full', 'light' for a client that offers nothing, or 'relay' to also forward connections to peers that cannot be "
-                + "dialed (default: full). [env: HYPERSPACE_PROFILE]",
+            + "dialed (default: full). [env: HYPERSPACE_PROFILE]",
     };
 
     private readonly Option<string[]> _relay = new("--relay")
     {
         Description =
             "The multiaddr of a relay, including /p2p/…, for peers that cannot dial this peer directly. Can be repeated (default: none). "
-                + "[env: HYPERSPACE_RELAY, comma-separated]",
+            + "[env: HYPERSPACE_RELAY, comma-separated]",
     };
 
     private readonly Option<bool> _mdns = new("--mdns") { Description = "Discover peers and advertise this peer on the local network with multicast DNS." };
@@ -58,8 +58,7 @@ internal sealed class StartOptions
 
     private readonly Option<string?> _chains = new("--chains")
     {
-        Description =
-            $"The file that lists the chains to settle on (default: {ChainsFile.Name} in the data directory, if it exists). [env: HYPERSPACE_CHAINS]",
+        Description = $"The file that lists the chains to settle on (default: {ChainsFile.Name} in the data directory, if it exists). [env: HYPERSPACE_CHAINS]",
     };
 
     private readonly StripeOption _stripe = new();
@@ -69,7 +68,11 @@ internal sealed class StartOptions
         "The model that derives lessons from this peer's runs. Without a model, lessons come from comparing and counting runs."
     );
 
-    private readonly ModelEndpointOption _planner = new("--planner", "PLANNER", "The model that plans tasks on request. Without a model, callers must supply their own plans.");
+    private readonly ModelEndpointOption _planner = new(
+        "--planner",
+        "PLANNER",
+        "The model that plans tasks on request. Without a model, callers must supply their own plans."
+    );
 
     private readonly RelayLimitOptions _relayLimits = new();
     private readonly PayCommandOptions _pay = new();
@@ -79,7 +82,7 @@ internal sealed class StartOptions
     {
         Description =
             "Accept connections from your other Akka.NET actor systems at HOST:PORT, the address they use for this machine. "
-                + "Grant access with 'hyperspace akka allow' (default: off). [env: HYPERSPACE_AKKA_LISTEN]",
+            + "Grant access with 'hyperspace akka allow' (default: off). [env: HYPERSPACE_AKKA_LISTEN]",
     };
 
     private readonly DatabaseOption _database = new();

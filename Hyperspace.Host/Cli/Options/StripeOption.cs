@@ -16,14 +16,15 @@ internal sealed class StripeOption
         {
             Description =
                 "The secret or restricted key of your Stripe account, for paying servers that charge cards through MPP. Other users of this machine "
-                    + "can see command lines, so prefer the environment variable or config.json (default: none). [env: HYPERSPACE_STRIPE_KEY]",
+                + "can see command lines, so prefer the environment variable or config.json (default: none). [env: HYPERSPACE_STRIPE_KEY]",
         };
 
     /// <summary>The <c>--stripe-payment-method</c> option, which specifies the card.</summary>
     public Option<string?> PaymentMethod { get; } =
         new("--stripe-payment-method")
         {
-            Description = "The ID (pm_…) of the card in your Stripe account to pay with. Requires a Stripe key (default: none). "
+            Description =
+                "The ID (pm_…) of the card in your Stripe account to pay with. Requires a Stripe key (default: none). "
                 + "[env: HYPERSPACE_STRIPE_PAYMENT_METHOD]",
         };
 
@@ -48,14 +49,18 @@ internal sealed class StripeOption
 
         if (!IsStripeId(key, "sk_", "rk_"))
         {
-            throw CommandException.Usage($"{(key.Length > 0 ? keySource : Key.Name)}: missing or invalid Stripe key. "
-                + $"Specify a secret key (sk_live_…) or a restricted key (rk_live_…).");
+            throw CommandException.Usage(
+                $"{(key.Length > 0 ? keySource : Key.Name)}: missing or invalid Stripe key. "
+                    + $"Specify a secret key (sk_live_…) or a restricted key (rk_live_…)."
+            );
         }
 
         if (!IsStripeId(method, "pm_"))
         {
-            throw CommandException.Usage($"{(method.Length > 0 ? methodSource : PaymentMethod.Name)}: missing or invalid payment method. "
-                + $"Specify the ID (pm_…) of a card in your Stripe account.");
+            throw CommandException.Usage(
+                $"{(method.Length > 0 ? methodSource : PaymentMethod.Name)}: missing or invalid payment method. "
+                    + $"Specify the ID (pm_…) of a card in your Stripe account."
+            );
         }
 
         return
@@ -64,8 +69,10 @@ internal sealed class StripeOption
             && url.UserInfo.Length + url.Fragment.Length == 0
             && (url.Scheme == Uri.UriSchemeHttps || (url.Scheme == Uri.UriSchemeHttp && PublicAddresses.IsLoopback(url.Host)))
             ? new StripeOptions(key, method, url)
-            : throw CommandException.Usage($"{addressSource}: invalid Stripe URL. Specify https://HOST, or http://127.0.0.1:PORT for this machine, because the secret key is "
-                + $"sent to this URL.");
+            : throw CommandException.Usage(
+                $"{addressSource}: invalid Stripe URL. Specify https://HOST, or http://127.0.0.1:PORT for this machine, because the secret key is "
+                    + $"sent to this URL."
+            );
     }
 
     private static bool IsStripeId(string text, params string[] prefixes) =>

@@ -41,7 +41,12 @@ internal static partial class ClaudeCodeTranscriptParser
     {
         foreach (var result in content.EnumerateItems().Where(block => block.FindString("type") == "tool_result"))
         {
-            runs.AddToolResult(result.FindString("tool_use_id") ?? "", StripErrorTags(result.FindMember("content").JoinTextBlocks()), !result.IsTrue("is_error"), at);
+            runs.AddToolResult(
+                result.FindString("tool_use_id") ?? "",
+                StripErrorTags(result.FindMember("content").JoinTextBlocks()),
+                !result.IsTrue("is_error"),
+                at
+            );
         }
 
         var text = content.JoinTextBlocks().Trim();

@@ -45,7 +45,9 @@ internal static partial class LocalUserIdentifiers
         try
         {
             var file = new FileInfo(path);
-            return file.Exists && file.Length <= MaxFileBytes ? [.. GitIdentityPattern().Matches(File.ReadAllText(path)).Select(match => match.Groups[1].Value)] : [];
+            return file.Exists && file.Length <= MaxFileBytes
+                ? [.. GitIdentityPattern().Matches(File.ReadAllText(path)).Select(match => match.Groups[1].Value)]
+                : [];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

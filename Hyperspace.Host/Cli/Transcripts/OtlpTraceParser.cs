@@ -16,7 +16,10 @@ internal sealed class OtlpTraceParser
     public void Read(JsonElement? resourceSpans)
     {
         foreach (
-            var span in resourceSpans.EnumerateItems().SelectMany(resource => resource.FindMember("scopeSpans").EnumerateItems()).SelectMany(scope => scope.FindMember("spans").EnumerateItems())
+            var span in resourceSpans
+                .EnumerateItems()
+                .SelectMany(resource => resource.FindMember("scopeSpans").EnumerateItems())
+                .SelectMany(scope => scope.FindMember("spans").EnumerateItems())
         )
         {
             if (span.FindString("traceId") is { Length: > 0 } trace)
@@ -60,14 +63,20 @@ internal sealed class OtlpTraceParser
             .Select(message =>
                 string.Join(
                     '\n',
-                    message.FindMember("parts").EnumerateItems().Where(part => part.FindString("type") == "text").Select(part => part.FindString("content")).OfType<string>()
+                    message
+                        .FindMember("parts")
+                        .EnumerateItems()
+                        .Where(part => part.FindString("type") == "text")
+                        .Select(part => part.FindString("content"))
+                        .OfType<string>()
                 )
             )
             .LastOrDefault(text => text.Length > 0)
         ?? "";
 
     /// <summary>Parses a string attribute as JSON. Programs that cannot record structured attributes use JSON strings instead.</summary>
-    private static JsonElement ParseStructured(JsonElement value) => value.ValueKind == JsonValueKind.String ? TranscriptReader.ParseOrString(value.GetString()) : value;
+    private static JsonElement ParseStructured(JsonElement value) =>
+        value.ValueKind == JsonValueKind.String ? TranscriptReader.ParseOrString(value.GetString()) : value;
 
     private static string ToText(JsonElement value) =>
         value.ValueKind switch
@@ -82,7 +91,11 @@ internal sealed class OtlpTraceParser
         public static Span Parse(JsonElement span)
         {
             var attributes = new Dictionary<string, JsonElement>(StringComparer.Ordinal);
-            foreach (var attribute in span.FindMember("attributes").EnumerateItems().Concat(span.FindMember("events").EnumerateItems().SelectMany(e => e.FindMember("attributes").EnumerateItems())))
+            foreach (
+                var attribute in span.FindMember("attributes")
+                    .EnumerateItems()
+                    .Concat(span.FindMember("events").EnumerateItems().SelectMany(e => e.FindMember("attributes").EnumerateItems()))
+            )
             {
                 if (attribute.FindString("key") is { } key && attribute.FindMember("value") is { } value)
                 {
@@ -97,7 +110,9 @@ internal sealed class OtlpTraceParser
                 string.IsNullOrEmpty(span.FindString("parentSpanId")),
                 ParseTime(span.FindMember("startTimeUnixNano")),
                 ParseTime(span.FindMember("endTimeUnixNano")),
-                hasFailed || error is not null ? string.Join(": ", new[] { error, status?.FindString("message") }.Where(text => !string.IsNullOrEmpty(text))) : null,
+                hasFailed || error is not null
+                    ? string.Join(": ", new[] { error, status?.FindString("message") }.Where(text => !string.IsNullOrEmpty(text)))
+                    : null,
                 attributes
             );
         }

@@ -37,7 +37,8 @@ internal sealed class LogLineFormatter(bool isJson, TimeProvider time) : Console
         textWriter.WriteLine(
             isJson
                 ? FormatJson(now, level, LogAreas.FromCategory(logEntry.Category), message, stack, logEntry.State as IEnumerable<KeyValuePair<string, object?>>)
-                : $"{now} {GetLevelName(level), -5} {LogAreas.FromCategory(logEntry.Category).PadRight(MaxAreaLength)} {ToSingleLine(message)}{IndentStackTrace(stack)}"
+                : $"{now} {GetLevelName(level), -5} {LogAreas.FromCategory(logEntry.Category).PadRight(MaxAreaLength)} "
+                    + $"{ToSingleLine(message)}{IndentStackTrace(stack)}"
         );
     }
 

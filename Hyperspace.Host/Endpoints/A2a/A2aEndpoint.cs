@@ -34,7 +34,9 @@ internal static class A2aEndpoint
     {
         // Resume the webhooks that a restart interrupted.
         app.Lifetime.ApplicationStarted.Register(() => app.Services.GetRequiredService<WebhookNotifier>());
-        app.MapGet(CardPath, (HttpContext context, PeerOptions options) => WriteAsync(context, AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion)));
+        app.MapGet(CardPath, (HttpContext context, PeerOptions options) =>
+            WriteAsync(context, AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion))
+        );
         app.Map(BasePath + "/{**path}", ServeAsync);
     }
 
@@ -67,7 +69,8 @@ internal static class A2aEndpoint
             if (route.IsJsonRpc)
             {
                 id = parameters.FindMember("id") is { } given ? JsonSerializer.SerializeToNode(given) : null;
-                method = parameters.FindString("method") ?? throw new A2aException(A2aError.InvalidParams, "Missing 'method' in the JSON-RPC request. Specify a method such as SendMessage.");
+                method = parameters.FindString("method")
+                    ?? throw new A2aException(A2aError.InvalidParams, "Missing 'method' in the JSON-RPC request. Specify a method such as SendMessage.");
                 parameters = parameters.FindMember("params") ?? default;
                 if (A2aV03Adapter.IsV03Method(method))
                 {
@@ -112,11 +115,7 @@ internal static class A2aEndpoint
             }
 
             context.Response.StatusCode = route.IsJsonRpc ? (int)HttpStatusCode.OK : (int)error.Error.Status;
-            await WriteAsync(
-                context,
-                route.IsJsonRpc ? Reply("error", error.ToJsonRpc()) : error.ToStatus(),
-                route.IsJsonRpc ? "application/json" : MediaType
-            );
+            await WriteAsync(context, route.IsJsonRpc ? Reply("error", error.ToJsonRpc()) : error.ToStatus(), route.IsJsonRpc ? "application/json" : MediaType);
         }
 
         JsonObject Wrap(JsonObject result) => route.IsJsonRpc ? Reply("result", isV03 ? A2aV03Adapter.ConvertResponse(result) : result) : result;
@@ -183,10 +182,7 @@ internal static class A2aEndpoint
         var (body, error) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
         if (body is null)
         {
-            throw new A2aException(
-                A2aError.InvalidParams,
-                $"The request body exceeds {ApiLimits.MaxRequestBytes} bytes or timed out (HTTP {(int)error})."
-            );
+            throw new A2aException(A2aError.InvalidParams, $"The request body exceeds {ApiLimits.MaxRequestBytes} bytes or timed out (HTTP {(int)error}).");
         }
 
         if (body.Length == 0)

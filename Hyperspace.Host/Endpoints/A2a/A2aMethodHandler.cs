@@ -28,7 +28,10 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
                 var task = configuration.IsTrue("returnImmediately") ? started : await tasks.WaitAsync(started.Id, cancellationToken);
                 return new JsonObject { ["task"] = A2aTaskMapper.ToJson(task, A2aTaskService.ReadInteger(configuration, "historyLength")) };
             case "GetTask":
-                return A2aTaskMapper.ToJson(await tasks.GetAsync(GetRequiredId(parameters), cancellationToken), A2aTaskService.ReadInteger(parameters, "historyLength"));
+                return A2aTaskMapper.ToJson(
+                    await tasks.GetAsync(GetRequiredId(parameters), cancellationToken),
+                    A2aTaskService.ReadInteger(parameters, "historyLength")
+                );
             case "ListTasks":
                 return await tasks.ListAsync(parameters, cancellationToken);
             case "CancelTask":

@@ -109,7 +109,11 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
             throw new A2aException(A2aError.InvalidParams, $"'pageSize' must be between 1 and {MaxPageSize}, but was {size}.");
         }
 
-        var (contextId, wanted, after) = (parameters.FindString("contextId"), ParseState(parameters.FindString("status")), parameters.FindTimestamp("statusTimestampAfter"));
+        var (contextId, wanted, after) = (
+            parameters.FindString("contextId"),
+            ParseState(parameters.FindString("status")),
+            parameters.FindTimestamp("statusTimestampAfter")
+        );
         var all = (await ListEntriesAsync(cancellationToken))
             .Where(t => string.IsNullOrEmpty(contextId) || BelongsToContext(contextId, t))
             .Where(t => wanted is null || t.Status == wanted)
@@ -140,7 +144,9 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
         };
 
     private static bool BelongsToContext(string contextId, TaskEntry task) =>
-        task.Id.Value.StartsWith(A2aTaskSubmission.GetTaskIdPrefix(contextId), StringComparison.Ordinal) || task.SessionId?.Value == contextId || task.Id.Value == contextId;
+        task.Id.Value.StartsWith(A2aTaskSubmission.GetTaskIdPrefix(contextId), StringComparison.Ordinal)
+        || task.SessionId?.Value == contextId
+        || task.Id.Value == contextId;
 
     // This peer treats a task that requires input as completed. No task is ever in the last two states.
     private static WorkStatus? ParseState(string? state) =>

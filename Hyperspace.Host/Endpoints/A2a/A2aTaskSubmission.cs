@@ -36,7 +36,10 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
             || message.FindMember("parts").EnumerateItems().ToList() is not { Count: > 0 } parts
         )
         {
-            throw new A2aException(A2aError.InvalidParams, "'message' must be an object with at least one entry in 'parts', for example {\"parts\":[{\"text\":\"…\"}]}.");
+            throw new A2aException(
+                A2aError.InvalidParams,
+                "'message' must be an object with at least one entry in 'parts', for example {\"parts\":[{\"text\":\"…\"}]}."
+            );
         }
 
         var text = string.Join('\n', parts.Select(ReadText).OfType<string>());
@@ -53,7 +56,9 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
         }
 
         var messageId = message.FindString("messageId") is { Length: >= MinUniqueIdLength } clientId ? clientId : null;
-        var contextId = message.FindString("contextId") is { Length: > 0 } given ? given : A2aTaskMapper.GetContextId(awaitingInput) ?? CreateContextId(messageId, agent);
+        var contextId = message.FindString("contextId") is { Length: > 0 } given
+            ? given
+            : A2aTaskMapper.GetContextId(awaitingInput) ?? CreateContextId(messageId, agent);
         var worker = awaitingInput is null ? agent : A2aTaskMapper.GetInputRequest(awaitingInput)!.Value.Worker;
         var request = new TaskRequest(
             CreateInput(text, json, worker, contextId, awaitingInput).ToJsonString(JsonText.Plain),

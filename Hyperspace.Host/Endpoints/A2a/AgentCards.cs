@@ -37,7 +37,7 @@ internal static class AgentCards
                         ["name"] = "Any task",
                         ["description"] =
                             "Describe the task. Set metadata.taskType, such as \"research\", to select which agents can do it. "
-                                + "Set metadata.budget to the maximum cost in USDC.",
+                            + "Set metadata.budget to the maximum cost in USDC.",
                         ["tags"] = new JsonArray("delegation"),
                     }
                 ),

@@ -62,9 +62,15 @@ internal sealed partial class WebhookNotifier : IDisposable
         var hook = Webhook.Parse(task.Value, given);
         lock (_gate)
         {
-            if (!_hooks.ContainsKey((hook.TaskId, hook.Id)) && (_hooks.Count >= MaxWebhooks || _hooks.Keys.Count(k => k.TaskId == hook.TaskId) >= MaxWebhooksPerTask))
+            if (
+                !_hooks.ContainsKey((hook.TaskId, hook.Id))
+                && (_hooks.Count >= MaxWebhooks || _hooks.Keys.Count(k => k.TaskId == hook.TaskId) >= MaxWebhooksPerTask)
+            )
             {
-                throw new A2aException(A2aError.InvalidParams, $"Too many webhooks: the maximum is {MaxWebhooksPerTask} per task and {MaxWebhooks} in total. Delete a webhook first.");
+                throw new A2aException(
+                    A2aError.InvalidParams,
+                    $"Too many webhooks: the maximum is {MaxWebhooksPerTask} per task and {MaxWebhooks} in total. Delete a webhook first."
+                );
             }
 
             Stop(hook.TaskId, hook.Id);

@@ -61,7 +61,9 @@ internal static partial class AgentProtocolEndpoint
         api.Map("/{**path}", context =>
             WriteErrorAsync(
                 context,
-                AgentProtocolException.NotFound($"Unknown route: {context.Request.Method} {context.Request.Path}. See docs/agent-protocol.md for the supported routes.")
+                AgentProtocolException.NotFound(
+                    $"Unknown route: {context.Request.Method} {context.Request.Path}. See docs/agent-protocol.md for the supported routes."
+                )
             )
         );
     }
@@ -93,13 +95,23 @@ internal static partial class AgentProtocolEndpoint
         api.MapRoute("POST", runs + "/wait", async call =>
         {
             var isLangGraphClient = call.ThreadId is not null || call.Body.FindMember("assistant_id") is not null;
-            return await WaitAsync(call, await StartRunAsync(call), isLangGraphClient, call.Body.FindString("on_disconnect") ?? (isLangGraphClient ? "continue" : "cancel"));
+            return await WaitAsync(
+                call,
+                await StartRunAsync(call),
+                isLangGraphClient,
+                call.Body.FindString("on_disconnect") ?? (isLangGraphClient ? "continue" : "cancel")
+            );
         });
         api.MapRoute("POST", runs + "/stream", async call =>
         {
             var run = await StartRunAsync(call);
             var isLangGraphClient = call.ThreadId is not null || call.Body.FindMember("assistant_id") is not null;
-            await StreamAsync(call, run, call.Body.FindMember("stream_mode"), call.Body.FindString("on_disconnect") ?? (isLangGraphClient ? "continue" : "cancel"));
+            await StreamAsync(
+                call,
+                run,
+                call.Body.FindMember("stream_mode"),
+                call.Body.FindString("on_disconnect") ?? (isLangGraphClient ? "continue" : "cancel")
+            );
             return null;
         });
         api.MapRoute("GET", runs + "/{run}", async call => ProtocolRunMapper.ToJson(await GetRunAsync(call)));
@@ -145,7 +157,8 @@ internal static partial class AgentProtocolEndpoint
         });
     }
 
-    private static Task<TaskView> GetRunAsync(ProtocolCall call) => call.Get<ProtocolRuns>().GetAsync(call.ThreadId, call.GetPathParameter("run")!, call.Aborted);
+    private static Task<TaskView> GetRunAsync(ProtocolCall call) =>
+        call.Get<ProtocolRuns>().GetAsync(call.ThreadId, call.GetPathParameter("run")!, call.Aborted);
 
     // LangGraph clients append these header values to their configured base URL.
     private static async Task<TaskView> StartRunAsync(ProtocolCall call)
@@ -195,14 +208,20 @@ internal static partial class AgentProtocolEndpoint
     private static Task<JsonNode?> StreamThreadEventsAsync(ProtocolCall call)
     {
         var (thread, filter) = (call.Get<ProtocolThreads>().GetRequired(call.ThreadId!), EventFilter.Parse(call.Body));
-        return StreamUntilClosedAsync(call, ended => call.Get<ThreadFeed>().StreamEventsAsync(thread.Id, filter, ended), e => $"id: {e.Id}\n{FormatEvent(e.Method, e.ToJson())}");
+        return StreamUntilClosedAsync(
+            call,
+            ended => call.Get<ThreadFeed>().StreamEventsAsync(thread.Id, filter, ended),
+            e => $"id: {e.Id}\n{FormatEvent(e.Method, e.ToJson())}"
+        );
     }
 
     private static Task<JsonNode?> StreamThreadRunsAsync(ProtocolCall call)
     {
         if (call.Context.WebSockets.IsWebSocketRequest)
         {
-            throw AgentProtocolException.Invalid($"WebSocket is not supported on this route. To receive events, POST {call.Context.Request.Path} with a list of 'channels'.");
+            throw AgentProtocolException.Invalid(
+                $"WebSocket is not supported on this route. To receive events, POST {call.Context.Request.Path} with a list of 'channels'."
+            );
         }
 
         var thread = call.Get<ProtocolThreads>().GetRequired(call.ThreadId!);
@@ -210,7 +229,11 @@ internal static partial class AgentProtocolEndpoint
     }
 
     /// <summary>Sends an unbounded event stream until the client disconnects or the peer stops.</summary>
-    private static async Task<JsonNode?> StreamUntilClosedAsync<T>(ProtocolCall call, Func<CancellationToken, IAsyncEnumerable<T>> source, Func<T, string> write)
+    private static async Task<JsonNode?> StreamUntilClosedAsync<T>(
+        ProtocolCall call,
+        Func<CancellationToken, IAsyncEnumerable<T>> source,
+        Func<T, string> write
+    )
     {
         var stopping = call.Get<IHostApplicationLifetime>().ApplicationStopping;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(call.Aborted, stopping);
@@ -275,7 +298,10 @@ internal static partial class AgentProtocolEndpoint
                 LogFailed(context.RequestServices.GetRequiredService<ILogger<ProtocolCall>>(), e);
             }
 
-            await WriteErrorAsync(context, error ?? new(HttpStatusCode.InternalServerError, ErrorCodes.Internal, "Internal error. See the peer's log for details."));
+            await WriteErrorAsync(
+                context,
+                error ?? new(HttpStatusCode.InternalServerError, ErrorCodes.Internal, "Internal error. See the peer's log for details.")
+            );
         }
     }
 

@@ -69,7 +69,9 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
             : await FindAsync(null, [WorkerTags.TypePrefix + id], cancellationToken);
         return found.FirstOrDefault(tool => !isTool || tool.Id.Value == id) is { } agent
             ? ToJson(agent)
-            : throw AgentProtocolException.NotFound($"Agent '{id}' not found. List agents with POST /agents/search, or use '{RunRequest.DefaultAgentId}' to select the best match automatically.");
+            : throw AgentProtocolException.NotFound(
+                $"Agent '{id}' not found. List agents with POST /agents/search, or use '{RunRequest.DefaultAgentId}' to select the best match automatically."
+            );
     }
 
     /// <summary>Returns an agent's input, output, state and config schemas, which are the same for all agents.</summary>
@@ -92,7 +94,8 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
         return (await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + TimeoutMargin, cancellationToken)).Tools;
     }
 
-    private JsonObject CreateDefaultAgent() => ToJson(RunRequest.DefaultAgentId, "Delegates a task to the best-matching agent in the network and pays that agent within a budget.", []);
+    private JsonObject CreateDefaultAgent() =>
+        ToJson(RunRequest.DefaultAgentId, "Delegates a task to the best-matching agent in the network and pays that agent within a budget.", []);
 
     private JsonObject ToJson(DiscoveredTool tool)
     {

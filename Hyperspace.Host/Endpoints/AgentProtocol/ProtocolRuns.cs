@@ -29,13 +29,19 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         threadId ??= body.FindString("thread_id");
         if (body.FindString("on_completion") == "delete" && threadId is not null)
         {
-            throw AgentProtocolException.Invalid("\"on_completion\":\"delete\" is not supported for a run in a thread. Delete the thread after reading the result, or run without a thread.");
+            throw AgentProtocolException.Invalid(
+                "\"on_completion\":\"delete\" is not supported for a run in a thread. Delete the thread after reading the result, or run without a thread."
+            );
         }
 
         var thread =
             threadId is not null
                 ? store.Find(threadId)
-                    ?? (body.FindString("if_not_exists") == "create" ? store.Create(threadId, [], ThreadState.Empty) : throw ThreadStore.CreateNotFoundError(threadId))
+                    ?? (
+                        body.FindString("if_not_exists") == "create"
+                            ? store.Create(threadId, [], ThreadState.Empty)
+                            : throw ThreadStore.CreateNotFoundError(threadId)
+                    )
             : body.FindString("on_completion") == "keep" ? store.Create(null, [], ThreadState.Empty)
             : null;
         if (thread is null)

@@ -32,10 +32,15 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     /// <summary>Merges metadata, messages and values into a thread.</summary>
     public async Task<JsonNode?> PatchAsync(string id, JsonElement body, CancellationToken cancellationToken)
     {
-        var (messages, values) = (ChatMessage.ParseList(body.FindMember("messages") ?? body.FindMember("values")?.FindMember("messages")), AsObject(body.FindMember("values")));
+        var (messages, values) = (
+            ChatMessage.ParseList(body.FindMember("messages") ?? body.FindMember("values")?.FindMember("messages")),
+            AsObject(body.FindMember("values"))
+        );
         if (body.FindMember("checkpoint") is { ValueKind: not JsonValueKind.Null })
         {
-            throw AgentProtocolException.Invalid("'checkpoint' is not supported: a thread always continues from its latest state. Copy the thread to branch it.");
+            throw AgentProtocolException.Invalid(
+                "'checkpoint' is not supported: a thread always continues from its latest state. Copy the thread to branch it."
+            );
         }
 
         var state = messages is null && values is null ? null : (await GetStateAsync(GetRequired(id), cancellationToken)).Merge(messages ?? [], values);
@@ -135,7 +140,9 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
 
     /// <summary>Returns a thread's current state.</summary>
     public async Task<ThreadState> GetStateAsync(StoredThread thread, CancellationToken cancellationToken) =>
-        (await GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken)).Aggregate(thread.State, (state, run) => state.After(run));
+        (await GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken)).Aggregate(thread.State, (state, run) =>
+            state.After(run)
+        );
 
     /// <summary>Returns a thread's most recent runs since a client last wrote its state, oldest first.</summary>
     public async Task<IReadOnlyList<TaskView>> GetRunsAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken) =>

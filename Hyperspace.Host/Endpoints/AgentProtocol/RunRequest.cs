@@ -20,7 +20,16 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
 
     private const int MaxHistoryCharacters = 128 * 1024;
     private static readonly string[] SupportedStreamModes = ["values", "updates", "messages", "messages-tuple", "custom"];
-    private static readonly string[] UnsupportedFields = ["command", "checkpoint", "checkpoint_id", "interrupt_before", "interrupt_after", "after_seconds", "webhook"];
+    private static readonly string[] UnsupportedFields =
+    [
+        "command",
+        "checkpoint",
+        "checkpoint_id",
+        "interrupt_before",
+        "interrupt_after",
+        "after_seconds",
+        "webhook",
+    ];
 
     /// <summary>The tool id of the target agent, or null if the request does not name a specific agent.</summary>
     public ToolId? Agent => AgentId.Contains('/', StringComparison.Ordinal) ? new ToolId(AgentId) : null;
@@ -49,7 +58,9 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
         }
 
         return messages.All(m => m.Text.Length == 0) && data is null
-            ? throw AgentProtocolException.Invalid("The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}.")
+            ? throw AgentProtocolException.Invalid(
+                "The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}."
+            )
             : new RunRequest(
                 (body.FindString("agent_id") ?? body.FindString("assistant_id")) is { Length: > 0 } agent ? agent : DefaultAgentId,
                 messages,

@@ -28,7 +28,11 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
             };
             return result is not null
                 ? CreateResponse("success", new() { ["result"] = result })
-                : CreateError(GetUnsupportedReason(method) is { } reason ? ("not_supported", reason) : ("unknown_command", $"Unknown command '{method}'. Use run.start to start a run."));
+                : CreateError(
+                    GetUnsupportedReason(method) is { } reason
+                        ? ("not_supported", reason)
+                        : ("unknown_command", $"Unknown command '{method}'. Use run.start to start a run.")
+                );
         }
         catch (Exception e) when (AgentProtocolException.From(e) is { } refused)
         {

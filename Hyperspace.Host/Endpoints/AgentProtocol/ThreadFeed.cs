@@ -27,7 +27,11 @@ internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, Pro
     }
 
     /// <summary>Yields the events of a thread's runs that match a filter.</summary>
-    public async IAsyncEnumerable<ThreadEvent> StreamEventsAsync(string threadId, EventFilter filter, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<ThreadEvent> StreamEventsAsync(
+        string threadId,
+        EventFilter filter,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         await foreach (var evt in StreamEventsAsync(threadId, filter.Since, cancellationToken))
         {

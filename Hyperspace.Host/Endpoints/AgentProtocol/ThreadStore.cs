@@ -162,7 +162,9 @@ internal sealed partial class ThreadStore
         var bytes = JsonSerializer.SerializeToUtf8Bytes(thread);
         if (bytes.Length > ThreadLimits.MaxThreadBytes)
         {
-            throw AgentProtocolException.Invalid($"The thread's data is {bytes.Length} bytes; the maximum is {ThreadLimits.MaxThreadBytes}. Put large data in the store instead.");
+            throw AgentProtocolException.Invalid(
+                $"The thread's data is {bytes.Length} bytes; the maximum is {ThreadLimits.MaxThreadBytes}. Put large data in the store instead."
+            );
         }
 
         PrivateFiles.Write(GetFilePath(thread.Id), bytes);

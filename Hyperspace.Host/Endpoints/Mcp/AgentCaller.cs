@@ -6,4 +6,10 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <param name="Budget">The total budget of a run, in USDC.</param>
 /// <param name="CallId">The idempotency key of the call. A call that arrives twice is executed and paid once.</param>
 /// <param name="Folder">The agent's working directory.</param>
-internal sealed record AgentCaller(AgentRunCache Runs, string? RunId, decimal Budget = AgentRunCache.DefaultBudget, string? CallId = null, string? Folder = null);
+internal sealed record AgentCaller(
+    AgentRunCache Runs,
+    string? RunId,
+    decimal Budget = AgentRunCache.DefaultBudget,
+    string? CallId = null,
+    string? Folder = null
+);

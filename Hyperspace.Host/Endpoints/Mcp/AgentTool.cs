@@ -53,7 +53,9 @@ internal abstract class AgentTool : McpServerTool
         );
         var arguments = new Dictionary<string, JsonElement>(request.Params?.Arguments ?? new Dictionary<string, JsonElement>(), StringComparer.Ordinal);
         var runId =
-            Caller.RunId is null && arguments.Remove(RunArgument, out var runArgument) && runArgument.ValueKind == JsonValueKind.String ? runArgument.GetString() : Caller.RunId;
+            Caller.RunId is null && arguments.Remove(RunArgument, out var runArgument) && runArgument.ValueKind == JsonValueKind.String
+                ? runArgument.GetString()
+                : Caller.RunId;
         var run = Caller.Runs.GetOrCreate(runId is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } ? runId : AgentRunCache.NewId(), Caller.Budget);
         CallToolResult result;
         try

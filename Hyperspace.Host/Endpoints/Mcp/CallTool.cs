@@ -40,7 +40,9 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         var args = ReadArguments<Arguments>(arguments);
         var (toolId, tool) = await ResolveToolAsync(run, args.Tool, cancellationToken);
         _toolId = toolId;
-        var parameters = args.Parameters is { ValueKind: JsonValueKind.String } text ? ParseArguments(text.GetString()!) : args.Parameters ?? JsonElement.Parse("{}");
+        var parameters = args.Parameters is { ValueKind: JsonValueKind.String } text
+            ? ParseArguments(text.GetString()!)
+            : args.Parameters ?? JsonElement.Parse("{}");
         if (tool is { PerTokens: > 0 })
         {
             return await StreamAsync(run, toolId, parameters, cancellationToken);
@@ -129,7 +131,8 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     }
 
     /// <inheritdoc/>
-    protected override Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) => DescribeProgressAsync(run, _toolId, cancellationToken);
+    protected override Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) =>
+        DescribeProgressAsync(run, _toolId, cancellationToken);
 
     private async Task<CallToolResult> StreamAsync(AgentRun run, string toolId, JsonElement parameters, CancellationToken cancellationToken)
     {

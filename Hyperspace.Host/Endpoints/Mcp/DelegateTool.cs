@@ -70,7 +70,9 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         task.Status switch
         {
             "completed" => TextResult(McpResultSplitter.Split(FormatOutput(task.Output))[0]),
-            "working" => TextResult($"Task {task.TaskId} is still running ({GetProgress(task)}). To get the result, call status with \"task_id\": \"{task.TaskId}\"."),
+            "working" => TextResult(
+                $"Task {task.TaskId} is still running ({GetProgress(task)}). To get the result, call status with \"task_id\": \"{task.TaskId}\"."
+            ),
             _ => ErrorResult($"The task did not complete: {task.Error ?? "it was canceled."}"),
         };
 

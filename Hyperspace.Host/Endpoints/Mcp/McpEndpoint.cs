@@ -75,7 +75,9 @@ internal static class McpEndpoint
             GetHeader(context, CallHeader),
             GetHeader(context, FolderHeader, MaxPinCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
         );
-        var pinned = await services.GetRequiredService<PinnedToolResolver>().ResolveAsync(GetHeader(context, PinHeader, MaxPinCharacters), caller, cancellationToken);
+        var pinned = await services
+            .GetRequiredService<PinnedToolResolver>()
+            .ResolveAsync(GetHeader(context, PinHeader, MaxPinCharacters), caller, cancellationToken);
         options.ToolCollection =
         [
             new FindTools(caller),
@@ -93,7 +95,10 @@ internal static class McpEndpoint
             options.ToolCollection.TryAdd(tool);
         }
 
-        var (playbooks, traces) = (services.GetRequiredService<PlaybookPrompts>(), new SessionTraceResources(caller, services.GetRequiredService<IHyperspaceApi>()));
+        var (playbooks, traces) = (
+            services.GetRequiredService<PlaybookPrompts>(),
+            new SessionTraceResources(caller, services.GetRequiredService<IHyperspaceApi>())
+        );
         options.Handlers = new McpServerHandlers
         {
             ListPromptsHandler = (_, ct) => playbooks.ListAsync(ct),

@@ -17,7 +17,7 @@ internal static class McpHandshake
     /// <summary>The server's usage instructions for the model.</summary>
     public const string Instructions =
         "Hyperspace gives you tools, lessons and payments from a peer-to-peer network of agents. "
-            + "For each task, call recall, then find_tools and call_tool, and finish with report_outcome so that later runs learn from this one.";
+        + "For each task, call recall, then find_tools and call_tool, and finish with report_outcome so that later runs learn from this one.";
 
     private static readonly string[] HandshakeRevisions = ["2024-11-05", "2025-03-26", "2025-06-18", LatestHandshakeRevision];
 

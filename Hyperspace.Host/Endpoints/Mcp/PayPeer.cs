@@ -105,7 +105,8 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         // If a channel is already open, this raises its deposit.
         Task<Channel> OpenAsync() => run.Api.CallAsync(new MicropaymentsChannelOpen(payee, args.Amount), cancellationToken);
 
-        Task<ChannelPayment> PayOverAsync(Channel target) => PayAsync(run, args, call, new Payment(new(session), new(target.ChannelId!), key), cancellationToken);
+        Task<ChannelPayment> PayOverAsync(Channel target) =>
+            PayAsync(run, args, call, new Payment(new(session), new(target.ChannelId!), key), cancellationToken);
     }
 
     private static async Task<ChannelPayment> PayAsync(AgentRun run, Arguments args, string call, Payment payment, CancellationToken cancellationToken)

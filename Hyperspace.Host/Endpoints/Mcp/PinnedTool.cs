@@ -56,7 +56,8 @@ internal sealed partial class PinnedTool : AgentTool
     }
 
     /// <inheritdoc/>
-    protected override Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) => CallTool.DescribeProgressAsync(run, _tool.Id, cancellationToken);
+    protected override Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) =>
+        CallTool.DescribeProgressAsync(run, _tool.Id, cancellationToken);
 
     private static Tool CreateDefinition(Client.Api.Tool tool)
     {

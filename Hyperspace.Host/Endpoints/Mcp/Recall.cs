@@ -58,7 +58,11 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
     private static string Describe(string taskType, RunContext context, IReadOnlyList<string> otherTaskTypes)
     {
         var text = new StringBuilder();
-        text.AppendLine(context.Bullets.Count + context.Exemplars.Count > 0 ? $"Task type {taskType}:" : $"No lessons or example runs have been recorded for {taskType} yet.");
+        text.AppendLine(
+            context.Bullets.Count + context.Exemplars.Count > 0
+                ? $"Task type {taskType}:"
+                : $"No lessons or example runs have been recorded for {taskType} yet."
+        );
         foreach (var bullet in context.Bullets)
         {
             text.AppendLine($"- {bullet.Text}");

@@ -25,8 +25,10 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     {
         var args = ReadArguments<Arguments>(arguments);
         var stored = await run.Api.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement(args.Note), run.Id, args.Shared), cancellationToken);
-        return TextResult($"Stored a {(args.Shared ? "public note" : "private note for this user's agents")} on {stored.Copies} "
-            + $"{(stored.Copies == 1 ? "peer" : "peers")}.");
+        return TextResult(
+            $"Stored a {(args.Shared ? "public note" : "private note for this user's agents")} on {stored.Copies} "
+                + $"{(stored.Copies == 1 ? "peer" : "peers")}."
+        );
     }
 
     private sealed record Arguments(string Note, bool Shared = false);

@@ -73,7 +73,10 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
             {
                 if (!SupportsTasks(request.JsonRpcRequest))
                 {
-                    var requiredCapabilities = new ClientCapabilities { Extensions = new Dictionary<string, object>(StringComparer.Ordinal) { [Id] = new JsonObject() } };
+                    var requiredCapabilities = new ClientCapabilities
+                    {
+                        Extensions = new Dictionary<string, object>(StringComparer.Ordinal) { [Id] = new JsonObject() },
+                    };
                     throw new MissingRequiredClientCapabilityException(requiredCapabilities, $"{method} requires the client capability {Id}.");
                 }
 

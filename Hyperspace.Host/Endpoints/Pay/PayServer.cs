@@ -124,7 +124,11 @@ internal sealed class PayServer : IAsyncDisposable
         if (!lease.IsAcquired)
         {
             context.Response.Headers.RetryAfter = "1";
-            await WriteProblemAsync(context, HttpStatusCode.TooManyRequests, "Too many requests from this address, or the server is at capacity. Retry in one second.");
+            await WriteProblemAsync(
+                context,
+                HttpStatusCode.TooManyRequests,
+                "Too many requests from this address, or the server is at capacity. Retry in one second."
+            );
             return;
         }
 
@@ -137,7 +141,11 @@ internal sealed class PayServer : IAsyncDisposable
         if (!HttpMethods.IsPost(context.Request.Method) && !HttpMethods.IsGet(context.Request.Method))
         {
             context.Response.Headers.Allow = "GET, POST";
-            await WriteProblemAsync(context, HttpStatusCode.MethodNotAllowed, "Method not allowed. POST the tool's parameters as JSON, or GET with the parameters in the query string.");
+            await WriteProblemAsync(
+                context,
+                HttpStatusCode.MethodNotAllowed,
+                "Method not allowed. POST the tool's parameters as JSON, or GET with the parameters in the query string."
+            );
             return;
         }
 

@@ -99,8 +99,11 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
 
     private int Open(ClusterEndpoint endpoint)
     {
-        var tls = new DotNettySslSetup(_clients.LoadOrCreateLocalCertificate(), suppressValidation: false, requireMutualAuthentication: true, customValidator: (presented, _, _, _, _) =>
-            IsAllowed(presented)
+        var tls = new DotNettySslSetup(
+            _clients.LoadOrCreateLocalCertificate(),
+            suppressValidation: false,
+            requireMutualAuthentication: true,
+            customValidator: (presented, _, _, _, _) => IsAllowed(presented)
         );
         var config = ConfigurationFactory.ParseString(
             $$"""
@@ -185,11 +188,7 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
     [LoggerMessage(EventId = 4011, Level = LogLevel.Information, Message = "Listening for remote actor systems at {Address}")]
     private partial void LogListening(string address);
 
-    [LoggerMessage(
-        EventId = 4013,
-        Level = LogLevel.Warning,
-        Message = "Rejected a remote actor system: the key of certificate {Subject} is not allowed"
-    )]
+    [LoggerMessage(EventId = 4013, Level = LogLevel.Warning, Message = "Rejected a remote actor system: the key of certificate {Subject} is not allowed")]
     private partial void LogRejected(string subject);
 
     [LoggerMessage(EventId = 4014, Level = LogLevel.Warning, Message = "Remote access error: {Reason}")]

@@ -59,7 +59,11 @@ internal sealed partial class RemoteApiActor : HandlerActor
         if (_running >= MaxConcurrentRequests)
         {
             Sender.Tell(
-                new RequestRefused { Code = ErrorCodes.RateLimited, Message = $"Too many concurrent requests; the maximum is {MaxConcurrentRequests}. Try again shortly." }
+                new RequestRefused
+                {
+                    Code = ErrorCodes.RateLimited,
+                    Message = $"Too many concurrent requests; the maximum is {MaxConcurrentRequests}. Try again shortly.",
+                }
             );
             return;
         }

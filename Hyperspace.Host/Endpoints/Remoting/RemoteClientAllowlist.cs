@@ -51,7 +51,8 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
         try
         {
             return File.Exists(_clientsFile)
-                ? JsonSerializer.Deserialize<Dictionary<string, byte[]>>(File.ReadAllBytes(_clientsFile)) ?? throw new JsonException("Expected a JSON object, but found null.")
+                ? JsonSerializer.Deserialize<Dictionary<string, byte[]>>(File.ReadAllBytes(_clientsFile))
+                    ?? throw new JsonException("Expected a JSON object, but found null.")
                 : new Dictionary<string, byte[]>();
         }
         catch (JsonException e)
@@ -76,10 +77,16 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
     {
         var clients = Read().ToDictionary();
         using var localCertificate = LoadOrCreateLocalCertificate();
-        using var key = X509CertificateLoader.LoadPkcs12(SelfSignedCertificate.Create(name, TimeProvider.System.GetUtcNow()), null, X509KeyStorageFlags.Exportable);
+        using var key = X509CertificateLoader.LoadPkcs12(
+            SelfSignedCertificate.Create(name, TimeProvider.System.GetUtcNow()),
+            null,
+            X509KeyStorageFlags.Exportable
+        );
         if (!clients.TryAdd(name, key.RawData))
         {
-            throw new CommandException($"An actor system named '{name}' is already allowed. Choose another name, or run 'hyperspace akka withdraw' for the existing name first.");
+            throw new CommandException(
+                $"An actor system named '{name}' is already allowed. Choose another name, or run 'hyperspace akka withdraw' for the existing name first."
+            );
         }
 
         PrivateFiles.Write(_clientsFile, JsonSerializer.SerializeToUtf8Bytes(clients));
@@ -95,7 +102,9 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
         if (!clients.Remove(name))
         {
             throw new CommandException(
-                clients.Count == 0 ? "The list of allowed actor systems is empty." : $"No allowed actor system is named '{name}'. Allowed: {string.Join(", ", clients.Keys)}."
+                clients.Count == 0
+                    ? "The list of allowed actor systems is empty."
+                    : $"No allowed actor system is named '{name}'. Allowed: {string.Join(", ", clients.Keys)}."
             );
         }
 

@@ -58,7 +58,9 @@ internal sealed class IdentifySerializer(ExtendedActorSystem system) : Serialize
     public override byte[] ToBinary(object obj) => _inner.ToBinary(obj);
 
     public override object FromBinary(byte[] bytes, string manifest) =>
-        manifest is "ID" or "AID" ? _inner.FromBinary(bytes, manifest) : throw new SerializationException("This message type is not accepted from remote actor systems.");
+        manifest is "ID" or "AID"
+            ? _inner.FromBinary(bytes, manifest)
+            : throw new SerializationException("This message type is not accepted from remote actor systems.");
 }
 
 /// <summary>The base class for serializers that reject every message in both directions.</summary>
@@ -68,7 +70,8 @@ internal abstract class RejectingSerializer(ExtendedActorSystem system) : Serial
 
     public override byte[] ToBinary(object obj) => throw new SerializationException($"{obj.GetType()} cannot be sent to a remote actor system.");
 
-    public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException("This message type is not accepted from remote actor systems.");
+    public override object FromBinary(byte[] bytes, Type type) =>
+        throw new SerializationException("This message type is not accepted from remote actor systems.");
 }
 
 /// <summary>Disables Akka's JSON serializer, which can instantiate any type by name.</summary>

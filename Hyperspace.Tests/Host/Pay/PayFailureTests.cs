@@ -29,7 +29,9 @@ public sealed class PayFailureTests : IAsyncLifetime
     {
         _shop.Echo.Result = ToolRunResult.Failure(code, "no", "what it said");
         using var unpaid = await _shop.PostAsync();
-        foreach (var (mpp, x402) in ((string?, string?)[])[(_payer.Mpp(unpaid.Challenge()), null), (null, _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow))])
+        foreach (
+            var (mpp, x402) in ((string?, string?)[])[(_payer.Mpp(unpaid.Challenge()), null), (null, _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow))]
+        )
         {
             var runs = _shop.Echo.Runs;
             for (var again = 0; again < 2; again++)

@@ -67,7 +67,10 @@ internal sealed class PayShop : IAsyncDisposable
             builder =>
                 builder
                     .WithActors((system, registry, _) => registry.Register<ActorKeys.Chain>(system.ActorOf(chain.Props)))
-                    .WithCharges(set!, new ChargeTimeouts { CheckInterval = TimeSpan.FromMilliseconds(100), ConfirmationTimeout = TimeSpan.FromMilliseconds(100) }),
+                    .WithCharges(
+                        set!,
+                        new ChargeTimeouts { CheckInterval = TimeSpan.FromMilliseconds(100), ConfirmationTimeout = TimeSpan.FromMilliseconds(100) }
+                    ),
             options: own => set = own with { RefundsFailedCalls = refunds, Chains = [Payer.Chain], Pay = options?.Invoke(pay) ?? pay }
         );
         var shop = new PayShop(engine, chain);

@@ -95,7 +95,10 @@ public class RunCompactionTests
                 break;
         }
 
-        var (whole, refusal) = RunBodyService.ParseBody(record, what == "noise" ? new byte[] { 0xff, 0xff } : Google.Protobuf.MessageExtensions.ToByteArray(run));
+        var (whole, refusal) = RunBodyService.ParseBody(
+            record,
+            what == "noise" ? new byte[] { 0xff, 0xff } : Google.Protobuf.MessageExtensions.ToByteArray(run)
+        );
         Assert.Null(whole);
         Assert.NotNull(refusal);
     }

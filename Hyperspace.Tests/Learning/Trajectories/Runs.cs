@@ -100,7 +100,8 @@ internal static class Runs
     public static StoredTrajectory Stored(int author, double reward, string input = "", int serial = 0, params TrajectoryStep[] steps) =>
         Stored(Sealed(author, reward, input, serial, TaskType, steps));
 
-    public static StoredTrajectory Repair(int author, double reward, string input, StoredTrajectory repairs) => Stored(SealedRepair(author, reward, input, repairs));
+    public static StoredTrajectory Repair(int author, double reward, string input, StoredTrajectory repairs) =>
+        Stored(SealedRepair(author, reward, input, repairs));
 
     public static SignedEnvelope SealedRepair(int author, double reward, string input, StoredTrajectory repairs) =>
         Seal(

@@ -74,7 +74,8 @@ public class TrajectoryStateTests
             if (
                 kept.Count(r => !r.IsFailure && !r.IsRepair) > Small.MaxRuns + Small.MaxLargeRuns
                 || kept.Count(r => r.IsRepair) > Small.MaxRepairs + Small.MaxLargeRepairs
-                || kept.GroupBy(r => (r.Author, r.Goal, r.IsFailure, r.IsRepair, r.Size > Small.MaxSmallEnvelopeBytes)).Any(goal => goal.Count() > Small.MaxPerGoal)
+                || kept.GroupBy(r => (r.Author, r.Goal, r.IsFailure, r.IsRepair, r.Size > Small.MaxSmallEnvelopeBytes))
+                    .Any(goal => goal.Count() > Small.MaxPerGoal)
                 || kept.Count(r => r.IsFailure) > Small.MaxFailures + Small.MaxLargeFailures
             )
             {

@@ -150,7 +150,10 @@ public class AsyncValidatorTests
         var (slow, _) = b.Subscribe(Topic);
         var (quick, _) = b.Subscribe(Quick);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count + a.Gossip.GetSubscribers(Quick).Count == 2, what: "peer a has received both subscriptions from peer b");
+        await Eventually.TrueAsync(
+            () => a.Gossip.GetSubscribers(Topic).Count + a.Gossip.GetSubscribers(Quick).Count == 2,
+            what: "peer a has received both subscriptions from peer b"
+        );
         return (slow, quick);
     }
 }

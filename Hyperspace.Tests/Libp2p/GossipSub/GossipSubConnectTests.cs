@@ -31,7 +31,10 @@ public class GossipSubConnectTests
         await introduced.Network.Switch.DialAsync(pruner.Network.Address);
         await Eventually.TrueAsync(() => pruner.Gossip.GetMesh(Topic).Contains(introduced.PeerId), what: "the mesh is full");
         await pruned.Network.Switch.DialAsync(pruner.Network.Address);
-        await Eventually.TrueAsync(() => pruned.Gossip.GetMesh(Topic).Contains(introduced.PeerId), what: "the pruned peer has grafted the peer from peer exchange");
+        await Eventually.TrueAsync(
+            () => pruned.Gossip.GetMesh(Topic).Contains(introduced.PeerId),
+            what: "the pruned peer has grafted the peer from peer exchange"
+        );
         Assert.DoesNotContain(pruner.PeerId, pruned.Gossip.GetMesh(Topic));
     }
 

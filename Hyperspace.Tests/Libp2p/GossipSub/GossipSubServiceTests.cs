@@ -143,7 +143,9 @@ public class GossipSubServiceTests
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
-        a.Gossip.RegisterValidator(Topic, m => m.Author == a.PeerId && m.ReceivedFrom == a.PeerId && m.Data.Span.SequenceEqual("good"u8) ? Validation.Accept : verdict);
+        a.Gossip.RegisterValidator(Topic, m =>
+            m.Author == a.PeerId && m.ReceivedFrom == a.PeerId && m.Data.Span.SequenceEqual("good"u8) ? Validation.Accept : verdict
+        );
         var (messages, _) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
         await Eventually.TrueAsync(() => a.Gossip.GetSubscribers(Topic).Count == 1, what: "peer a has received the subscription from peer b");

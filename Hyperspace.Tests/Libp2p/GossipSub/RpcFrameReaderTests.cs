@@ -79,7 +79,8 @@ public class RpcFrameReaderTests
             return ValueTask.FromResult(count);
         }
 
-        public ValueTask WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) => throw new NotSupportedException("The stream is read-only.");
+        public ValueTask WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) =>
+            throw new NotSupportedException("The stream is read-only.");
 
         public ValueTask CloseWriteAsync(CancellationToken cancellationToken = default) => ValueTask.CompletedTask;
 

@@ -206,8 +206,7 @@ public class KademliaQueryTests
     /// Each path has its own set of peers, and responses list only peers from that set. A path that crossed into another set would query the wrong peer.
     /// </summary>
     [Property(MaxTest = 100)]
-    public Property Disjoint_paths_share_no_peers_and_follow_only_their_own_responses() =>
-        Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
+    public Property Disjoint_paths_share_no_peers_and_follow_only_their_own_responses() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
         {
             var random = new Random(seed);
             var now = DhtTestPeers.Start;
@@ -265,7 +264,10 @@ public class KademliaQueryTests
     public void Query_without_peers_finishes_immediately()
     {
         var query = new KademliaQuery(default, DhtTestPeers.Number(0), Limits, DhtTestPeers.Start);
-        Assert.Equal(QueryEndReason.Converged, Assert.IsType<QueryEffect.Finished>(Assert.Single(query.Start([DhtTestPeers.Number(0)], DhtTestPeers.Start))).Reason);
+        Assert.Equal(
+            QueryEndReason.Converged,
+            Assert.IsType<QueryEffect.Finished>(Assert.Single(query.Start([DhtTestPeers.Number(0)], DhtTestPeers.Start))).Reason
+        );
     }
 
     private static List<PeerId> Some(Random random) => [.. Enumerable.Range(0, random.Next(0, 9)).Select(_ => DhtTestPeers.Number(random.Next(300)))];

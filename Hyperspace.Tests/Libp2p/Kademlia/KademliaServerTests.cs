@@ -240,7 +240,10 @@ public class KademliaServerTests
         var message = new Message();
         message.CloserPeers.Add(new Peer { Id = ByteString.CopyFrom(1, 2, 3) });
         var good = KademliaMessages.ToWire(
-            new(DhtTestPeers.Number(7), [.. DhtTestPeers.AddressOf(DhtTestPeers.Number(7)), DhtTestPeers.AddressOf(DhtTestPeers.Number(7))[0].WithPeer(DhtTestPeers.Number(8))])
+            new(
+                DhtTestPeers.Number(7),
+                [.. DhtTestPeers.AddressOf(DhtTestPeers.Number(7)), DhtTestPeers.AddressOf(DhtTestPeers.Number(7))[0].WithPeer(DhtTestPeers.Number(8))]
+            )
         );
         good.Addrs.Insert(0, ByteString.CopyFrom(0xff, 0xff));
         message.CloserPeers.Add(good);

@@ -51,7 +51,12 @@ public class RoutingTableTests
     [Fact]
     public void Full_bucket_replaces_its_least_recently_seen_peer_with_the_newest_candidate_on_failure()
     {
-        var crowd = Enumerable.Range(1, 100).Select(DhtTestPeers.Number).Where(p => SelfKey.CommonPrefixLength(DhtKey.From(p)) == 0).Take(BucketSize + 2).ToList();
+        var crowd = Enumerable
+            .Range(1, 100)
+            .Select(DhtTestPeers.Number)
+            .Where(p => SelfKey.CommonPrefixLength(DhtKey.From(p)) == 0)
+            .Take(BucketSize + 2)
+            .ToList();
         var table = new RoutingTable(SelfKey, new() { BucketSize = BucketSize });
         for (var i = 0; i < BucketSize; i++)
         {

@@ -32,7 +32,10 @@ public class DnsMessageTests
     public void Query_matches_the_standard_wire_format()
     {
         var peer = New(1);
-        Assert.Equal("000000000001000000000000045F703270045F756470056C6F63616C00000C0001", Convert.ToHexString(new MdnsResponder(peer, Service, "a").CreateQuery()));
+        Assert.Equal(
+            "000000000001000000000000045F703270045F756470056C6F63616C00000C0001",
+            Convert.ToHexString(new MdnsResponder(peer, Service, "a").CreateQuery())
+        );
     }
 
     [Fact]

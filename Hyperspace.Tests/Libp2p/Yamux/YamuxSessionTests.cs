@@ -199,7 +199,8 @@ public class YamuxSessionTests
     [InlineData("00000000000000017fffffff")] // 2 GiB for a stream that does not exist
     [InlineData("000100010000000100000000" + "000100010000000100000000")] // opens the same stream twice
     [InlineData("0001000100000001fffc0000")] // grows the window beyond 4 GiB
-    public void Protocol_violation_throws_YamuxException(string hex) => Assert.Throws<YamuxException>(() => _listener.Receive(Convert.FromHexString(hex), Start));
+    public void Protocol_violation_throws_YamuxException(string hex) =>
+        Assert.Throws<YamuxException>(() => _listener.Receive(Convert.FromHexString(hex), Start));
 
     [Fact]
     public void Data_after_FIN_or_beyond_the_window_throws_YamuxException()

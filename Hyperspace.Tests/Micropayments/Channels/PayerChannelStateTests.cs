@@ -224,7 +224,13 @@ public class PayerChannelStateTests
     [InlineData(50UL, false, false, 50UL, 1)]
     [InlineData(301UL, false, false, 0UL, 0)]
     [InlineData(ulong.MaxValue, true, true, 100UL, 0)]
-    public void Amount_held_by_the_payee_counts_as_paid_up_to_the_signed_amount(ulong heldMicro, bool saysPaid, bool accepted, ulong acceptedMicro, int contradictions)
+    public void Amount_held_by_the_payee_counts_as_paid_up_to_the_signed_amount(
+        ulong heldMicro,
+        bool saysPaid,
+        bool accepted,
+        ulong acceptedMicro,
+        int contradictions
+    )
     {
         // A voucher for 300 was reported as refused before the voucher for 100 was signed.
         var state = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("dear", 300, 300));

@@ -87,7 +87,12 @@ public class ChargeVerifierTests
         );
         AssertX402Refused(
             "invalid-challenge",
-            _payer.X402(_verifier.CreateChallenge(Route, "").X402, _time.GetUtcNow(), alter: p => p with { Accepted = p.Accepted with { Token = new byte[20] } })
+            _payer.X402(_verifier.CreateChallenge(Route, "").X402, _time.GetUtcNow(), alter: p =>
+                p with
+                {
+                    Accepted = p.Accepted with { Token = new byte[20] },
+                }
+            )
         );
         AssertX402Refused(
             "invalid-challenge",
@@ -182,7 +187,9 @@ public class ChargeVerifierTests
     {
         var challenge = _verifier.CreateChallenge(Route, "");
         Assert.Null(
-            _verifier.VerifyX402(_payer.X402(challenge.X402, _time.GetUtcNow(), a => a with { ValidBefore = a.ValidBefore + (ulong)more }), Route).Charge!.ExpiryProblem
+            _verifier
+                .VerifyX402(_payer.X402(challenge.X402, _time.GetUtcNow(), a => a with { ValidBefore = a.ValidBefore + (ulong)more }), Route)
+                .Charge!.ExpiryProblem
         );
         Assert.Null(_verifier.VerifyMpp(_payer.Mpp(challenge.Mpp[0], a => a with { ValidBefore = a.ValidBefore + (ulong)more }), Route).Charge!.ExpiryProblem);
     }

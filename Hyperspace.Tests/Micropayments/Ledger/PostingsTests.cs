@@ -168,7 +168,9 @@ public class PostingsTests
         Assert.Equal(-7, books.Balance(Account.Wallet(5), Entry.Wei));
         Assert.Equal((Int128)BigInteger.Pow(10, 20), books.Balance(Account.Gas(6), Entry.Wei));
         Assert.Null(Postings.FromEvent("chain-transactions", null, new ChainEvents.Executed("never wanted", hash, true, 1, hash, 1, 1, at)));
-        Assert.Null(Postings.FromEvent("chain-transactions", new IntentBook(5), new ChainEvents.Executed("a", hash, true, 1, hash, 1, BigInteger.Pow(2, 200), at)));
+        Assert.Null(
+            Postings.FromEvent("chain-transactions", new IntentBook(5), new ChainEvents.Executed("a", hash, true, 1, hash, 1, BigInteger.Pow(2, 200), at))
+        );
     }
 
     [Fact]

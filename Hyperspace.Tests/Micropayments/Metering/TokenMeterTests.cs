@@ -105,8 +105,7 @@ public sealed class TokenMeterTests : LongTimeoutTestKit
         await SubmitVoucherAsync(1_000);
         var events = new List<MeteredEvent>();
         await foreach (
-            var evt in Meter(Tool(10), TimeSpan.FromMilliseconds(50), new StreamAllowance(Amount.MicroUsdc(10)))
-                .RunAsync(Tokens(5), CancellationToken.None)
+            var evt in Meter(Tool(10), TimeSpan.FromMilliseconds(50), new StreamAllowance(Amount.MicroUsdc(10))).RunAsync(Tokens(5), CancellationToken.None)
         )
         {
             events.Add(evt);

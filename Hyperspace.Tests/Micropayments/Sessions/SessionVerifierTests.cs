@@ -113,7 +113,8 @@ public class SessionVerifierTests
     private static SessionVerifier CreateVerifier(IReadOnlyList<ChainOptions> chains, byte secret) =>
         new(Options, chains, new byte[20], new ChallengeKey(Enumerable.Repeat(secret, 32).ToArray()), RandomNumberGenerator.GetBytes);
 
-    private string CreateCredentialHeader(int challengeIndex, JsonObject payload) => new MppCredential(MppChallenge.ReadAll(_verifier.CreateChallenges(Route))[challengeIndex], payload, null).ToHeader();
+    private string CreateCredentialHeader(int challengeIndex, JsonObject payload) =>
+        new MppCredential(MppChallenge.ReadAll(_verifier.CreateChallenges(Route))[challengeIndex], payload, null).ToHeader();
 
     private static JsonObject Payload(string action) =>
         new()

@@ -37,14 +37,7 @@ public sealed class ChannelWatchPolicyTests
     [InlineData(true, ChannelPhase.Closing, 900UL, 0UL, 0UL, 0)]
     [InlineData(true, ChannelPhase.Closed, 900UL, 0UL, 7UL, 0)]
     [InlineData(false, ChannelPhase.Open, 900UL, 0UL, 7UL, 0)]
-    public void Watch_step_is_chosen_from_the_channel_state(
-        bool onChain,
-        ChannelPhase phase,
-        ulong accepted,
-        ulong settled,
-        ulong closeRequestedAt,
-        int step
-    )
+    public void Watch_step_is_chosen_from_the_channel_state(bool onChain, ChannelPhase phase, ulong accepted, ulong settled, ulong closeRequestedAt, int step)
     {
         var view = new PayeeChannelView(
             new("0x"),

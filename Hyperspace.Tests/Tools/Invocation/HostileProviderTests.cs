@@ -20,111 +20,118 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     /// Provider behaviors for a call with a voucher of 0.001: the response, whether the provider later reports the voucher as accepted, and the payer's
     /// expected outcome. A null code means that the call returns a result.
     /// </summary>
-    private static readonly Dictionary<string, (Func<ToolInvocation, IEnumerable<byte[]>> Answer, bool Taken, string? Code, bool Ok, ulong Cost)> Behaviors = new()
-    {
-        ["an honest provider"] = (r => [HostilePeer.Receipt(r), HostilePeer.Outcome()], true, null, true, Price),
-        ["accepts the voucher and returns JOURNAL_FAILED"] = (_ => [HostilePeer.Refuse(ErrorCodes.JournalFailed)], true, null, false, Price),
-        ["accepts the voucher and returns INTERNAL"] = (_ => [HostilePeer.Refuse(ErrorCodes.Internal)], true, null, false, Price),
-        ["accepts the voucher and returns TIMEOUT"] = (_ => [HostilePeer.Refuse(ErrorCodes.Timeout)], true, null, false, Price),
-        ["accepts the voucher and returns CONFLICT"] = (_ => [HostilePeer.Refuse(ErrorCodes.Conflict)], true, null, false, Price),
-        ["accepts the voucher and returns RATE_LIMITED"] = (_ => [HostilePeer.Refuse(ErrorCodes.RateLimited)], true, null, false, Price),
-        ["accepts the voucher and returns PAYMENT_STALE_VOUCHER"] = (_ => [HostilePeer.Refuse(ErrorCodes.PaymentStaleVoucher)], true, null, false, Price),
-        ["accepts the voucher and returns an unknown code"] = (_ => [HostilePeer.Refuse("SURPRISE")], true, null, false, Price),
-        ["returns JOURNAL_FAILED, not accepted"] = (_ => [HostilePeer.Refuse(ErrorCodes.JournalFailed)], false, ErrorCodes.JournalFailed, false, 0),
-        ["returns PAYMENT_INSUFFICIENT"] = (_ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)], false, ErrorCodes.PaymentInsufficient, false, 0),
-        ["returns PAYMENT_INSUFFICIENT, then an outcome"] = (
-            _ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient), HostilePeer.Outcome()],
-            false,
-            ErrorCodes.PaymentInsufficient,
-            false,
-            0
-        ),
-        ["returns an outcome, then PAYMENT_INSUFFICIENT"] = (
-            r => [HostilePeer.Receipt(r), HostilePeer.Outcome(), HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)],
-            true,
-            null,
-            true,
-            Price
-        ),
-        ["returns a receipt, then a refusal"] = (r => [HostilePeer.Receipt(r), HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)], true, null, false, Price),
-        ["outcome without a receipt, accepted"] = (_ => [HostilePeer.Outcome()], true, null, true, Price),
-        ["outcome without a receipt, not accepted"] = (_ => [HostilePeer.Outcome()], false, null, true, 0),
-        ["receipt for a lower amount, not accepted"] = (
-            r => [HostilePeer.Receipt(r, a => a.AcceptedMicro--), HostilePeer.Outcome()],
-            false,
-            ErrorCodes.PeerUnreachable,
-            false,
-            0
-        ),
-        ["receipt for a lower amount, accepted"] = (r => [HostilePeer.Receipt(r, a => a.AcceptedMicro--), HostilePeer.Outcome()], true, null, false, Price),
-        ["receipt for 2^64 - 1"] = (
-            r => [HostilePeer.Receipt(r, a => a.AcceptedMicro = ulong.MaxValue), HostilePeer.Outcome()],
-            false,
-            ErrorCodes.PeerUnreachable,
-            false,
-            0
-        ),
-        ["receipt for another request"] = (
-            r => [HostilePeer.Receipt(r, a => a.RequestId = "other"), HostilePeer.Outcome()],
-            false,
-            ErrorCodes.PeerUnreachable,
-            false,
-            0
-        ),
-        ["receipt for another channel"] = (
-            r => [HostilePeer.Receipt(r, a => a.ChannelId = ChannelPair.Bytes(7, 32)), HostilePeer.Outcome()],
-            false,
-            ErrorCodes.PeerUnreachable,
-            false,
-            0
-        ),
-        ["requests a second payment"] = (
-            _ =>
-                [
-                    new ToolInvocationFrame
-                    {
-                        PaymentRequired = new PaymentRequired { PriceMicro = 1, Currency = "USDC" },
-                    }.ToByteArray(),
-                ],
-            false,
-            ErrorCodes.PeerUnreachable,
-            false,
-            0
-        ),
-        ["sends garbage"] = (
-            _ =>
-                [
-                    [0xff, 0xff, 0xff],
-                ],
-            false,
-            ErrorCodes.PeerUnreachable,
-            false,
-            0
-        ),
-        ["accepts the voucher and sends garbage"] = (
-            _ =>
-                [
-                    [0xff, 0xff, 0xff],
-                ],
-            true,
-            null,
-            false,
-            Price
-        ),
-        ["sends an empty frame"] = (
-            _ =>
-                [
-                    [],
-                ],
-            false,
-            ErrorCodes.PeerUnreachable,
-            false,
-            0
-        ),
-        ["accepts the voucher and sends nothing"] = (_ => [], true, null, false, Price),
-        ["sends nothing"] = (_ => [], false, ErrorCodes.PeerUnreachable, false, 0),
-        ["accepts the voucher and throws"] = (_ => throw new InvalidOperationException("A broken provider."), true, null, false, Price),
-    };
+    private static readonly Dictionary<string, (Func<ToolInvocation, IEnumerable<byte[]>> Answer, bool Taken, string? Code, bool Ok, ulong Cost)> Behaviors =
+        new()
+        {
+            ["an honest provider"] = (r => [HostilePeer.Receipt(r), HostilePeer.Outcome()], true, null, true, Price),
+            ["accepts the voucher and returns JOURNAL_FAILED"] = (_ => [HostilePeer.Refuse(ErrorCodes.JournalFailed)], true, null, false, Price),
+            ["accepts the voucher and returns INTERNAL"] = (_ => [HostilePeer.Refuse(ErrorCodes.Internal)], true, null, false, Price),
+            ["accepts the voucher and returns TIMEOUT"] = (_ => [HostilePeer.Refuse(ErrorCodes.Timeout)], true, null, false, Price),
+            ["accepts the voucher and returns CONFLICT"] = (_ => [HostilePeer.Refuse(ErrorCodes.Conflict)], true, null, false, Price),
+            ["accepts the voucher and returns RATE_LIMITED"] = (_ => [HostilePeer.Refuse(ErrorCodes.RateLimited)], true, null, false, Price),
+            ["accepts the voucher and returns PAYMENT_STALE_VOUCHER"] = (_ => [HostilePeer.Refuse(ErrorCodes.PaymentStaleVoucher)], true, null, false, Price),
+            ["accepts the voucher and returns an unknown code"] = (_ => [HostilePeer.Refuse("SURPRISE")], true, null, false, Price),
+            ["returns JOURNAL_FAILED, not accepted"] = (_ => [HostilePeer.Refuse(ErrorCodes.JournalFailed)], false, ErrorCodes.JournalFailed, false, 0),
+            ["returns PAYMENT_INSUFFICIENT"] = (_ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)], false, ErrorCodes.PaymentInsufficient, false, 0),
+            ["returns PAYMENT_INSUFFICIENT, then an outcome"] = (
+                _ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient), HostilePeer.Outcome()],
+                false,
+                ErrorCodes.PaymentInsufficient,
+                false,
+                0
+            ),
+            ["returns an outcome, then PAYMENT_INSUFFICIENT"] = (
+                r => [HostilePeer.Receipt(r), HostilePeer.Outcome(), HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)],
+                true,
+                null,
+                true,
+                Price
+            ),
+            ["returns a receipt, then a refusal"] = (
+                r => [HostilePeer.Receipt(r), HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)],
+                true,
+                null,
+                false,
+                Price
+            ),
+            ["outcome without a receipt, accepted"] = (_ => [HostilePeer.Outcome()], true, null, true, Price),
+            ["outcome without a receipt, not accepted"] = (_ => [HostilePeer.Outcome()], false, null, true, 0),
+            ["receipt for a lower amount, not accepted"] = (
+                r => [HostilePeer.Receipt(r, a => a.AcceptedMicro--), HostilePeer.Outcome()],
+                false,
+                ErrorCodes.PeerUnreachable,
+                false,
+                0
+            ),
+            ["receipt for a lower amount, accepted"] = (r => [HostilePeer.Receipt(r, a => a.AcceptedMicro--), HostilePeer.Outcome()], true, null, false, Price),
+            ["receipt for 2^64 - 1"] = (
+                r => [HostilePeer.Receipt(r, a => a.AcceptedMicro = ulong.MaxValue), HostilePeer.Outcome()],
+                false,
+                ErrorCodes.PeerUnreachable,
+                false,
+                0
+            ),
+            ["receipt for another request"] = (
+                r => [HostilePeer.Receipt(r, a => a.RequestId = "other"), HostilePeer.Outcome()],
+                false,
+                ErrorCodes.PeerUnreachable,
+                false,
+                0
+            ),
+            ["receipt for another channel"] = (
+                r => [HostilePeer.Receipt(r, a => a.ChannelId = ChannelPair.Bytes(7, 32)), HostilePeer.Outcome()],
+                false,
+                ErrorCodes.PeerUnreachable,
+                false,
+                0
+            ),
+            ["requests a second payment"] = (
+                _ =>
+                    [
+                        new ToolInvocationFrame
+                        {
+                            PaymentRequired = new PaymentRequired { PriceMicro = 1, Currency = "USDC" },
+                        }.ToByteArray(),
+                    ],
+                false,
+                ErrorCodes.PeerUnreachable,
+                false,
+                0
+            ),
+            ["sends garbage"] = (
+                _ =>
+                    [
+                        [0xff, 0xff, 0xff],
+                    ],
+                false,
+                ErrorCodes.PeerUnreachable,
+                false,
+                0
+            ),
+            ["accepts the voucher and sends garbage"] = (
+                _ =>
+                    [
+                        [0xff, 0xff, 0xff],
+                    ],
+                true,
+                null,
+                false,
+                Price
+            ),
+            ["sends an empty frame"] = (
+                _ =>
+                    [
+                        [],
+                    ],
+                false,
+                ErrorCodes.PeerUnreachable,
+                false,
+                0
+            ),
+            ["accepts the voucher and sends nothing"] = (_ => [], true, null, false, Price),
+            ["sends nothing"] = (_ => [], false, ErrorCodes.PeerUnreachable, false, 0),
+            ["accepts the voucher and throws"] = (_ => throw new InvalidOperationException("A broken provider."), true, null, false, Price),
+        };
 
     public static TheoryData<string> BehaviorNames => [.. Behaviors.Keys];
 
@@ -158,10 +165,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
         ),
         ["a record with damaged terms"] = (p => p.Terms = new PaymentTerms(p.Terms) { Escrow = ChannelPair.Bytes(9, 19) }, ErrorCodes.ChannelRefused),
         ["a record that gives no credit"] = (p => p.Terms = new PaymentTerms(p.Terms) { MaxCreditMicro = 0 }, ErrorCodes.PaymentOverDeposit),
-        ["a record whose credit is below its price"] = (
-            p => p.Terms = new PaymentTerms(p.Terms) { MaxCreditMicro = Price - 1 },
-            ErrorCodes.PaymentOverDeposit
-        ),
+        ["a record whose credit is below its price"] = (p => p.Terms = new PaymentTerms(p.Terms) { MaxCreditMicro = Price - 1 }, ErrorCodes.PaymentOverDeposit),
         ["a price over the budget"] = (p => p.RecordPrice = 1_000_001, ErrorCodes.BudgetExceeded),
         ["a challenge over the budget"] = (p => Challenge(p, c => c.PriceMicro = 1_000_001), ErrorCodes.BudgetExceeded),
         ["a challenge in a different currency than the budget"] = (p => Challenge(p, c => c.Currency = "EURC"), ErrorCodes.PriceChanged),
@@ -217,7 +221,9 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     [Fact]
     public async Task Challenge_with_valid_terms_is_paid()
     {
-        await using var provider = await StartAsync(p => p.Respond = r => r.Voucher is null ? [p.Challenge()] : [HostilePeer.Receipt(r), HostilePeer.Outcome()]);
+        await using var provider = await StartAsync(p =>
+            p.Respond = r => r.Voucher is null ? [p.Challenge()] : [HostilePeer.Receipt(r), HostilePeer.Outcome()]
+        );
         provider.RecordPrice = null;
         var session = await BeginAsync(1m);
         Assert.True((await InvokeAsync(provider, session))["result"]!["ok"]!.GetValue<bool>());

@@ -55,7 +55,8 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
         try
         {
             var allowedFolders = files.ForConfiguration(configuration);
-            var (selection, failure) = await SelectFilesAsync(allowedFolders, configuration.GetBooleanOrFalse("allowPrivate"), parameters, timeout.Token).ConfigureAwait(false);
+            var (selection, failure) = await SelectFilesAsync(allowedFolders, configuration.GetBooleanOrFalse("allowPrivate"), parameters, timeout.Token)
+                .ConfigureAwait(false);
             return selection is null ? failure! : await ReviewAsync(selection, allowedFolders, timeout.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -74,7 +75,9 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
         if (parameters.GetStringOrNull("path") is { } path)
         {
             var (found, accessRefusal) = allowedFolders.Resolve(path);
-            return found is null ? Failed(accessRefusal!.Message) : (await ReadFilesAsync(allowedFolders, found, cancellationToken).ConfigureAwait(false), null);
+            return found is null
+                ? Failed(accessRefusal!.Message)
+                : (await ReadFilesAsync(allowedFolders, found, cancellationToken).ConfigureAwait(false), null);
         }
 
         if (parameters.GetStringOrNull("diff") is { } diff)
@@ -144,7 +147,11 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
                 continue;
             }
 
-            var reviewed = new ReviewedFile(allowedFolders.GetRelativeName(file), await File.ReadAllTextAsync(file, cancellationToken).ConfigureAwait(false), Lines: null);
+            var reviewed = new ReviewedFile(
+                allowedFolders.GetRelativeName(file),
+                await File.ReadAllTextAsync(file, cancellationToken).ConfigureAwait(false),
+                Lines: null
+            );
             if (reviewed.Extension.Length > 0 || file == path)
             {
                 selection.Add(reviewed);
@@ -165,7 +172,10 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
             return Failed("The diff contains no added lines. Pass the output of 'git diff'.");
         }
 
-        var supported = changed.Where(file => SupportedExtensions.Contains(Path.GetExtension(file.Path)) || Path.GetExtension(file.Path).Length == 0).Take(MaxFiles).ToList();
+        var supported = changed
+            .Where(file => SupportedExtensions.Contains(Path.GetExtension(file.Path)) || Path.GetExtension(file.Path).Length == 0)
+            .Take(MaxFiles)
+            .ToList();
         var texts = await Task.WhenAll(
                 supported.Select(async file =>
                     file.IsNew
@@ -190,7 +200,9 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
     }
 
     private static string GetSkipReason(string name) =>
-        SupportedExtensions.Contains(Path.GetExtension(name)) ? "the diff has only part of the file, and the complete file is unavailable" : "no linter supports this file type";
+        SupportedExtensions.Contains(Path.GetExtension(name))
+            ? "the diff has only part of the file, and the complete file is unavailable"
+            : "no linter supports this file type";
 
     private static async Task<string?> ReadChangedAsync(ToolFolders allowedFolders, ChangedFile file, CancellationToken cancellationToken) =>
         allowedFolders.HasFolders && allowedFolders.Resolve(file.Path).Path is { } path && File.Exists(path) && new FileInfo(path).Length <= MaxFileBytes

@@ -13,7 +13,8 @@ internal static partial class DocComments
     public static string GetSummary(Type record) => ToPlainText(GetElement(record).Element("summary"));
 
     /// <summary>Returns the description of a record's parameter as plain text.</summary>
-    public static string GetParameterDescription(Type record, string name) => ToPlainText(GetElement(record).Elements("param").FirstOrDefault(p => p.Attribute("name")?.Value == name));
+    public static string GetParameterDescription(Type record, string name) =>
+        ToPlainText(GetElement(record).Elements("param").FirstOrDefault(p => p.Attribute("name")?.Value == name));
 
     private static XElement GetElement(Type record) =>
         Members.Value.TryGetValue("T:" + record.FullName, out var member)

@@ -48,8 +48,10 @@ internal static class RequestReader
         {
             var member = record.Members[i];
             values[i] =
-                given[i] is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } value ? ReadValue(member, member.Type, value, prefix + member.Name)
-                : member.IsRequired ? throw JsonRpcException.BadParams($"Missing required parameter '{prefix}{member.Name}': expected {DescribeExpected(member, member.Type)}.")
+                given[i] is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } value
+                    ? ReadValue(member, member.Type, value, prefix + member.Name)
+                : member.IsRequired
+                    ? throw JsonRpcException.BadParams($"Missing required parameter '{prefix}{member.Name}': expected {DescribeExpected(member, member.Type)}.")
                 : member.Default;
         }
 

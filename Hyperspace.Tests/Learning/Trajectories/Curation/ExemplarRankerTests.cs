@@ -77,7 +77,13 @@ public class ExemplarRankerTests
         var (older, newer) = (Runs.Stored(1, 0, "yamux", 1), Runs.Stored(1, 0.1, "yamux", 2));
         string? Failed(params StoredTrajectory[] repairs) =>
             Assert
-                .Single(Curriculum.SelectGoals([older, newer, Runs.Stored(1, 1, "yamux", 3), Runs.Stored(1, 1, "yamux", 4), .. repairs], peer => peer == self ? 1 : 0, 10))
+                .Single(
+                    Curriculum.SelectGoals(
+                        [older, newer, Runs.Stored(1, 1, "yamux", 3), Runs.Stored(1, 1, "yamux", 4), .. repairs],
+                        peer => peer == self ? 1 : 0,
+                        10
+                    )
+                )
                 .FailedTrajectoryId;
 
         Assert.Equal(newer.Id, Failed());
@@ -87,8 +93,12 @@ public class ExemplarRankerTests
         Assert.Null(Failed(Runs.Repair(1, 1, "yamux", newer), Runs.Repair(1, 0.9, "yamux", older)));
     }
 
-    private static IReadOnlyList<StoredTrajectory> Rank(IReadOnlyList<StoredTrajectory> runs, string input, CreditState credits, Func<string, double> weightOf) =>
-        [.. ExemplarRanker.Rank(runs, input, new ExemplarScorer("self", credits, weightOf), _ => true).Select(exemplar => exemplar.Run)];
+    private static IReadOnlyList<StoredTrajectory> Rank(
+        IReadOnlyList<StoredTrajectory> runs,
+        string input,
+        CreditState credits,
+        Func<string, double> weightOf
+    ) => [.. ExemplarRanker.Rank(runs, input, new ExemplarScorer("self", credits, weightOf), _ => true).Select(exemplar => exemplar.Run)];
 
     private static CreditRecord Credit(int author, StoredTrajectory run, ulong retrieved, ulong succeeded) =>
         CreditRecord.Read(
