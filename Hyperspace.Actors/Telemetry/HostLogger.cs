@@ -58,7 +58,7 @@ internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessa
 
     /// <summary>
     /// Returns whether an event is one of those that Akka logs, with stack traces, on every attempt to reach a lost process.
-    /// <see cref="Clustering.ClusterMembershipActor"/> already logs the loss once.
+    /// <see cref="Actors.Cluster.Membership.ClusterMembershipActor"/> already logs the loss once.
     /// </summary>
     private static bool IsUnreachableMemberNoise(LogEvent evt) =>
         evt.Cause?.GetType().Name is "EndpointDisassociatedException" or "InvalidAssociation" or "ShutDownAssociation" or "HopelessAssociation"

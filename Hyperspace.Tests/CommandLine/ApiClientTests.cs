@@ -17,7 +17,7 @@ public class ApiClientTests
         silent.Start();
         using var client = new ApiClient(new Uri($"http://{silent.LocalEndpoint}/"), "token", TimeSpan.FromMilliseconds(100));
         var error = await Assert.ThrowsAsync<CommandException>(() => client.CallAsync("node.info"));
-        Assert.Contains("did not respond within", error.Message, StringComparison.Ordinal);
+        Assert.Contains("did not respond to node.info within", error.Message, StringComparison.Ordinal);
     }
 
     [Theory]

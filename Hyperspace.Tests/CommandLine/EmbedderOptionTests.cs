@@ -23,7 +23,7 @@ public class EmbedderOptionTests
             Assert.Contains("model.onnx and vocab.txt not found in", error, StringComparison.Ordinal);
             File.WriteAllText(Path.Combine(folder.FullName, "model.onnx"), "");
             Assert.Null(EmbedderOption.Parse(text, null, out error));
-            Assert.Contains("vocab.txt not found in", error, StringComparison.Ordinal);
+            Assert.StartsWith("vocab.txt not found in", error, StringComparison.Ordinal);
             File.WriteAllText(Path.Combine(folder.FullName, "vocab.txt"), "");
             Assert.Equal(new OnnxModel(folder.FullName), EmbedderOption.Parse(text, null, out error));
             Assert.Empty(error);

@@ -86,7 +86,7 @@ public class LogLineFormatterTests
                         "Hyperspace.Actors.Engine",
                         "Hyperspace.Actors.EngineExtensions",
                         "Hyperspace.Actors.Identity",
-                        "Hyperspace.Actors.MemberExtensions",
+                        "Hyperspace.Actors.ClusterMemberExtensions",
                         "Hyperspace.Actors.Models",
                         "Hyperspace.Actors.PeerExtensions",
                         "Hyperspace.Actors.PeerFormats",

@@ -26,7 +26,7 @@ public class TelemetrySettingsTests
     {
         var ignored = new List<string>();
         Assert.Equal((false, true, false), ExportedSignals(Read("OTEL_TRACES_EXPORTER=zipkin OTEL_METRICS_EXPORTER=console,otlp", ignored.Add)));
-        Assert.Equal(["OTEL_TRACES_EXPORTER=zipkin", "OTEL_METRICS_EXPORTER=console"], ignored.Select(message => message.Split(' ')[0]));
+        Assert.Equal(["OTEL_TRACES_EXPORTER=zipkin", "OTEL_METRICS_EXPORTER=console"], ignored.Select(message => message.Split(' ', ':')[1]));
     }
 
     [Theory]

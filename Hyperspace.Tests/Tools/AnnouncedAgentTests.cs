@@ -58,6 +58,7 @@ public class AnnouncedAgentTests
         var refusal = ToolRegistryState.Empty.Decide(Read(card)).Refusal;
         Assert.Equal(ErrorCodes.InvalidParams, refusal?.Code);
         Assert.StartsWith("Invalid 'agentCard': ", refusal!.Message, StringComparison.Ordinal);
+        Assert.EndsWith("Pass an A2A agent card or its http(s) URL.", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

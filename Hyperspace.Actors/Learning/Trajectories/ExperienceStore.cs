@@ -180,7 +180,8 @@ internal sealed class ExperienceStore : IExperienceStore
                     SELECT *, size > $small AS large, iif(own, 2, author IN (SELECT value FROM json_each($proven))) AS standing
                     FROM runs WHERE task_type = $type),
                   shapes AS (
-                    SELECT *, row_number() OVER (PARTITION BY standing, pool, large, author, goal, shape ORDER BY {ExperienceFile.BestFirstOrderBy}) AS shape_turn
+                    SELECT *, row_number() OVER (PARTITION BY standing, pool, large, author, goal, shape
+                        ORDER BY {ExperienceFile.BestFirstOrderBy}) AS shape_turn
                     FROM mine),
                   goals AS (
                     SELECT *, row_number() OVER (
@@ -219,7 +220,8 @@ internal sealed class ExperienceStore : IExperienceStore
                 $"""
                 WITH mine AS (SELECT number FROM task_types WHERE name = $type)
                 SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND (own = 0 OR id NOT IN (
-                  SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND own = 1 ORDER BY {ExperienceFile.BestFirstOrderBy} LIMIT -1 OFFSET $perAuthor))
+                  SELECT id FROM runs WHERE task_type = (SELECT number FROM mine) AND own = 1
+                  ORDER BY {ExperienceFile.BestFirstOrderBy} LIMIT -1 OFFSET $perAuthor))
                 ORDER BY id
                 """,
                 ("$type", taskType),

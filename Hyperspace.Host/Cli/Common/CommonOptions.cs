@@ -64,7 +64,7 @@ internal static class CommonOptions
         string progressMessage = DefaultProgressMessage
     ) => command.WithApiCall(call, (_, result) => print(result), exitCode, progressMessage);
 
-    /// <inheritdoc cref="WithApiCall(Command, Func{ParseResult, ApiClient, CancellationToken, Task{JsonNode?}}, Action{JsonNode?}, Func{JsonNode?, int}?, string)"/>
+    /// <summary>Sets a handler that calls the running peer and prints the result, for output that depends on the parsed options.</summary>
     public static Command WithApiCall(
         this Command command,
         Func<ParseResult, ApiClient, CancellationToken, Task<JsonNode?>> call,
