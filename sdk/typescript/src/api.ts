@@ -1,12 +1,12 @@
-// Generated from ../../openrpc.json by generate.mjs: change the records in Hyperspace.Client/Api, not this file.
+// Generated from ../../openrpc.json by generate.mjs. Do not edit: change the records in Hyperspace.Client/Api instead.
 
-/** What goes for one call. */
+/** Options for a single call. */
 export interface CallOptions {
-  /** Gives the call up. What the peer has begun by then, it may finish. */
+  /** Cancels the call. The peer may still finish work that has already started. */
   signal?: AbortSignal
 }
 
-/** The codes of errors, each with its number in JSON-RPC. */
+/** The error codes, mapped to their JSON-RPC numbers. */
 export const errorCodes = {
   "INTERNAL": -32603,
   "BUDGET_EXCEEDED": -32001,
@@ -44,8 +44,8 @@ export const errorCodes = {
 } as const
 
 /**
- * Every method, and how a call is repeated when its answer was lost: true, as it is; a name, with that parameter as its idempotency key; false, not
- * at all.
+ * The retry policy of each method after a lost response. true: retry unchanged. A string: retry with that parameter as the idempotency key.
+ * false: never retry.
  */
 export const methods = {
   "bridge.agentCard": true,
@@ -132,2191 +132,2191 @@ export const methods = {
   "tool.unregister": true,
 } as const
 
-/** The name of a method. */
+/** The name of an API method. */
 export type Method = keyof typeof methods
 
-/** The methods as the peer has them, by name. */
+/** The peer's API methods, grouped by namespace. */
 export interface Api {
   bridge: {
-    /** The card of an A2A agent that any peer has announced. Who announced it is told by provider, whatever the card says. */
+    /** Returns the card of an A2A agent announced by any peer. To identify the announcing peer, use the provider field of the result, not the contents of the card. */
     agentCard(params: BridgeAgentCardParams, options?: CallOptions): Promise<AgentCard>
-    /** Announces an A2A agent to the network: others find it, call it as a tool of this peer, and pay for it. The agent itself needs to know nothing of that. Its card goes to other peers as it is; keep secrets out of it. Announcing it again replaces it; tool.unregister withdraws it. */
+    /** Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. The agent needs no changes. The agent card is published unmodified, so it must not contain secrets. Announcing the same agent again replaces the previous announcement. Use tool.unregister to withdraw the agent. */
     announceA2AAgent(params: BridgeAnnounceA2AAgentParams, options?: CallOptions): Promise<AnnouncedAgent>
-    /** Offers tools of an MCP server to the network: those that tools names. Without it nothing is offered, and the answer lists what there is. The answer comes when the server has started, which takes longer when it must be downloaded first. */
+    /** Registers an MCP server and offers the tools listed in the tools parameter to the network. If tools is omitted, nothing is offered, and the result lists the available tools. Returns after the server has started, which takes longer if the server must be downloaded first. */
     registerMCPServer(params: BridgeRegisterMCPServerParams, options?: CallOptions): Promise<BridgedTools>
-    /** Pays what a session owes to a server that asks for money by MPP (402), and gives the answer that was paid for: that of the session's last request that such a server did not serve, or that of url. It pays as micropayments.fetch does, on a configured chain or by card, and inside the session's budget. */
+    /** Pays a server that requires an MPP payment (HTTP 402), and returns the paid response. Requests url if set, and otherwise resends the session's last unpaid request. As with micropayments.fetch, the payment is made on a configured chain or by card, within the session's budget. */
     settleMPP(params: BridgeSettleMPPParams, options?: CallOptions): Promise<Fetched>
   }
   dashboard: {
-    /** Makes a link that opens the dashboard in a browser of this machine. It works once, and for two minutes; what it opens lasts for twelve hours. */
+    /** Creates a sign-in link that opens the dashboard in a browser on this machine. The link can be used once and expires after two minutes. The dashboard session lasts twelve hours. */
     link(params?: Record<string, never>, options?: CallOptions): Promise<DashboardAddress>
   }
   gossip: {
-    /** Publishes bytes on a topic. */
+    /** Publishes a message to a gossip topic. */
     publish(params: GossipPublishParams, options?: CallOptions): Promise<PublishedMessage>
-    /** Over /ws: notifications gossip.message {topic, from, data} until gossip.unsubscribe; closing the socket ends all of its subscriptions. Subscribing twice is as once; a socket has at most 256 topics. In an answer by lines the subscription lasts as long as its connection. */
+    /** Subscribes to a gossip topic. Over /ws, messages arrive as gossip.message notifications until you call gossip.unsubscribe or close the socket. In an NDJSON response, the subscription lasts until the connection closes. Subscribing to the same topic again has no effect. A socket can subscribe to at most 256 topics. */
     subscribe(params: GossipSubscribeParams, options?: CallOptions): Promise<Subscription>
-    /** Over /ws: ends a subscription of this socket. */
+    /** Unsubscribes the current WebSocket (/ws) from a gossip topic. */
     unsubscribe(params: GossipUnsubscribeParams, options?: CallOptions): Promise<EndedSubscription>
   }
   guard: {
-    /** Would an operation of that cost be allowed now? Sets nothing aside. */
+    /** Checks whether a session currently allows an operation with the given cost. No budget is reserved. */
     check(params: GuardCheckParams, options?: CallOptions): Promise<GuardVerdict>
   }
   learning: {
-    /** What the next run should know; follows the task type. Give contextId when the run is recorded, so that what helped is credited. */
+    /** Returns playbook bullets, example runs and notes to use in the next run, and follows the task type. Pass the returned contextId to selfImproving.recordTrajectory so that the context is credited with the run's outcome. */
     context(params: LearningContextParams, options?: CallOptions): Promise<RunContext>
-    /** Follows a task type from now on, over restarts. */
+    /** Follows a task type, so that this peer receives its runs. The subscription persists across restarts. */
     follow(params: LearningFollowParams, options?: CallOptions): Promise<FollowedTaskType>
-    /** What is known about a task type. */
+    /** Returns the playbook of a task type, which contains the advice learned from earlier runs. */
     playbook(params: LearningPlaybookParams, options?: CallOptions): Promise<PlaybookBullets>
-    /** Adds what was learnt from a run to the playbook. */
+    /** Adds insights from a run to the playbook of a task type. Returns the bullets that were added or reinforced. */
     reflect(params: LearningReflectParams, options?: CallOptions): Promise<PlaybookBullets>
-    /** The task types that this peer follows or its neighbours do, those that fit the query first. */
+    /** Lists the task types that this peer or its connected peers follow, best match first. */
     taskTypes(params?: LearningTaskTypesParams, options?: CallOptions): Promise<KnownTaskType[]>
   }
   ledger: {
-    /** Derives the whole ledger from the payments journal a second time and compares: every entry and balance, each currency's sum of zero, closed rounds, and the channels' own books. */
+    /** Audits the ledger by recomputing it from the payments journal. Verifies every entry, balance and closed round, checks that each currency sums to zero, and compares the ledger with each channel's own state. */
     audit(params?: LedgerAuditParams, options?: CallOptions): Promise<Audit>
-    /** What each account holds. Debits are positive, credits negative; all accounts of a currency sum to zero. */
+    /** Lists the balances of ledger accounts. Debits are positive and credits are negative. The balances of all accounts in a currency sum to zero. */
     balances(params?: LedgerBalancesParams, options?: CallOptions): Promise<AccountBalances>
-    /** Closes the round of the current period now, and publishes it. The clock does that by itself when the period is over. */
+    /** Closes and publishes the current settlement round immediately. Rounds also close automatically at the end of their period. */
     closeRound(params?: Record<string, never>, options?: CallOptions): Promise<Settlement>
-    /** What a peer may still come to owe this one on trust. What each owes the other is netted, and the other peer is told the same. */
+    /** Returns the credit that another peer has left with this peer, per currency. Debts in both directions are netted. The same figures are reported to the other peer. */
     credit(params: LedgerCreditParams, options?: CallOptions): Promise<Credit[]>
-    /** What this peer has earned, by tool, buyer or day. What was given back is taken off. */
+    /** Returns this peer's income, net of refunds, grouped by tool, buyer or day. */
     income(params?: LedgerIncomeParams, options?: CallOptions): Promise<Income[]>
-    /** Sets how much a peer may owe this one on trust. Deposits that its channels have already stay. */
+    /** Sets another peer's credit limit, which is the amount that it may owe this peer without an escrow. The deposits of existing channels are not affected. */
     limit(params: LedgerLimitParams, options?: CallOptions): Promise<Credit[]>
-    /** Records money that this peer has paid to another one another way than over channels: this peer owes so much less. */
+    /** Records a payment that this peer made outside a payment channel. The payment reduces this peer's debt. */
     paid(params: LedgerPaidParams, options?: CallOptions): Promise<Credit[]>
-    /** Records money that a peer has paid to this one another way than over channels: it owes so much less. */
+    /** Records a payment that this peer received outside a payment channel. The payment reduces the other peer's debt. */
     received(params: LedgerReceivedParams, options?: CallOptions): Promise<Credit[]>
-    /** Rounds of settlements: this peer's, those heard from others, and how they fit each other. */
+    /** Lists the settlements of this peer and those received from other peers, and reports whether they agree. */
     settlements(params?: LedgerSettlementsParams, options?: CallOptions): Promise<Settlements>
-    /** An account's lines, oldest first, each with the balance after it. */
+    /** Returns the statement of a ledger account, oldest line first, with a running balance. */
     statement(params: LedgerStatementParams, options?: CallOptions): Promise<AccountStatement>
   }
   matrix: {
-    /** Votes on what a search found; the vote goes to every peer and changes the ranking here and there. One on a capability of this peer counts here only. */
+    /** Votes on a search result. The vote is gossiped to all peers and affects their rankings as well as this peer's. A vote on one of this peer's own capabilities counts only on this peer. */
     feedback(params: MatrixFeedbackParams, options?: CallOptions): Promise<Feedback>
-    /** Describes a skill or an agent of this peer to the network, so that it is found. */
+    /** Publishes the description of a skill or agent of this peer, so that other peers can find it. */
     register(params: MatrixRegisterParams, options?: CallOptions): Promise<CapabilityName>
-    /** Finds the tools, skills and agents that fit a task, over everything this peer knows: by their words, their spelling, and how they have served such tasks everywhere. */
+    /** Searches all tools, skills and agents known to this peer. Results are ranked by matching words, similar spelling, and outcomes reported across the network for similar tasks. */
     search(params: MatrixSearchParams, options?: CallOptions): Promise<Hit[]>
-    /** Withdraws a skill or an agent of this peer. */
+    /** Withdraws a skill or agent that this peer registered with matrix.register. */
     unregister(params: MatrixUnregisterParams, options?: CallOptions): Promise<CapabilityName>
   }
   memory: {
-    /** Your notes, the newest first, to be kept elsewhere; and the key of the private ones. */
+    /** Exports your notes, newest first, optionally with the encryption key for private notes. */
     export(params?: MemoryExportParams, options?: CallOptions): Promise<ExportedMemories>
-    /** Forgets notes of yours, everywhere and for good. Say one of the three. */
+    /** Permanently deletes your notes from all peers. Pass exactly one of id, sessionId and all. */
     forget(params?: MemoryForgetParams, options?: CallOptions): Promise<ForgottenMemories>
-    /** One note: your own, or a shared one. */
+    /** Returns one of your notes, or a shared note, by ID. */
     get(params: MemoryGetParams, options?: CallOptions): Promise<KeptMemory>
-    /** Your notes, the newest first. */
+    /** Lists your notes, newest first. */
     list(params?: MemoryListParams, options?: CallOptions): Promise<KeptMemory[]>
-    /** Finds notes by what they say, the best first. */
+    /** Searches notes by content and returns the best matches first. */
     recall(params: MemoryRecallParams, options?: CallOptions): Promise<RecalledMemory[]>
-    /** Fetches your notes from the peers that hold them, after this peer's disk was lost. The peer must have its old identity; its private notes need their key. */
+    /** Restores your notes from their replicas after this peer has lost its data. The peer must use its original identity. Restoring private notes also requires their encryption key. */
     restore(params?: MemoryRestoreParams, options?: CallOptions): Promise<RestoredMemories>
-    /** How much memory this peer keeps. */
+    /** Returns statistics about the notes and replicas that this peer stores. */
     status(params?: Record<string, never>, options?: CallOptions): Promise<MemoryState>
-    /** Keeps a note in the network's memory. It is answered when two other peers have it on their disks, or all there are: copies says how many peers have it, this one among them. */
+    /** Stores a note in the distributed memory. Returns after two other peers have written the note to disk, or all available peers if there are fewer. The copies field of the result is the number of replicas, including this peer. */
     store(params: MemoryStoreParams, options?: CallOptions): Promise<StoredMemory>
   }
   micropayments: {
     channel: {
-      /** Closes a channel: what was spent is settled, and the remainder comes back. */
+      /** Closes a channel. The spent amount is settled, and the rest of the deposit is refunded. */
       close(params: MicropaymentsChannelCloseParams, options?: CallOptions): Promise<Channel>
-      /** One channel, of either side. */
+      /** Returns a channel in which this peer is the payer or the payee. */
       get(params: MicropaymentsChannelGetParams, options?: CallOptions): Promise<Channel>
-      /** Channels that this peer pays over or is paid over. */
+      /** Lists the channels in which this peer is the payer or the payee. */
       list(params?: Record<string, never>, options?: CallOptions): Promise<Channel[]>
-      /** Opens a channel to a payee: on trust within the credit that it gives, or in the escrow of a chain. One that is open already, as after a paid call, is given instead, with its deposit raised until the budget is free on it. */
+      /** Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. If a channel is already open, for example after a paid call, returns that channel and increases its deposit as needed to make the budget available. */
       open(params: MicropaymentsChannelOpenParams, options?: CallOptions): Promise<Channel>
-      /** Pays the payee over an open channel; taken and spent at once. With a session, only within its budget. */
+      /** Pays the payee over an open channel. The payment counts as spent as soon as the payee accepts it. If sessionId is set, the payment must fit within that session's budget. */
       pay(params: MicropaymentsChannelPayParams, options?: CallOptions): Promise<ChannelPayment>
-      /** Adds to an open channel's deposit. */
+      /** Increases the deposit of an open channel. */
       topUp(params: MicropaymentsChannelTopUpParams, options?: CallOptions): Promise<Channel>
-      /** Closes a channel on its chain and opens one to the same payee on another chain with what came back; goes on after a restart. The wallet needs that much on the other chain. */
+      /** Moves a channel to another chain. Closes the channel, then opens a channel to the same payee on the target chain with a deposit equal to the refund. The wallet must already hold that amount on the target chain. The transfer resumes after a restart. */
       transfer(params: MicropaymentsChannelTransferParams, options?: CallOptions): Promise<ChannelTransfer>
-      /** How far the transfer of a channel is. */
+      /** Returns the status of a transfer started by micropayments.channel.transfer. */
       transferred(params: MicropaymentsChannelTransferredParams, options?: CallOptions): Promise<ChannelTransfer>
     }
-    /** Sends an HTTP request and pays for it inside the session's budget when the server asks to be paid (402) by MPP evm/charge or x402 v2 exact, on a configured chain, or by MPP stripe/charge with the configured card. No redirect is followed. */
+    /** Sends an HTTP request and, if the server responds with 402 Payment Required, pays from the session's budget. Supports MPP evm/charge and x402 v2 exact on a configured chain, and MPP stripe/charge with the configured card. Redirects are not followed. */
     fetch(params: MicropaymentsFetchParams, options?: CallOptions): Promise<Fetched>
   }
   node: {
-    /** Dials a peer. */
+    /** Connects to a peer. */
     connect(params: NodeConnectParams, options?: CallOptions): Promise<DialledPeer>
-    /** What keeps this peer from working as it should, and what to do about it. It looks now: at the disk, clock, bootstrap peers, NAT, MCP servers and chains, for up to five seconds. */
+    /** Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and chains. Takes up to five seconds. */
     diagnose(params?: Record<string, never>, options?: CallOptions): Promise<Diagnosis>
-    /** How this peer does, part by part; GET /healthz tells the same without a token. */
+    /** Returns the health of this peer and each of its components. GET /healthz returns the same information without authentication. */
     health(params?: Record<string, never>, options?: CallOptions): Promise<Health>
-    /** Who this peer is. */
+    /** Returns this peer's identity, addresses and runtime statistics. */
     info(params?: Record<string, never>, options?: CallOptions): Promise<PeerInfo>
-    /** Connected peers in short, as often as you like: it asks none of them, and has the latency that was measured last. */
+    /** Lists a summary of each connected peer. Returns cached latencies without waiting for any peer, so this method is suitable for frequent polling. */
     neighbours(params?: Record<string, never>, options?: CallOptions): Promise<Neighbour[]>
-    /** Connected peers. */
+    /** Lists the connected peers. */
     peers(params?: Record<string, never>, options?: CallOptions): Promise<ConnectedPeer[]>
-    /** Stops the peer in order; what runs is cancelled, and goes on or is settled after the next start. */
+    /** Stops the peer gracefully. Running operations are canceled, and are resumed or settled after the next start. */
     stop(params?: Record<string, never>, options?: CallOptions): Promise<StoppingPeer>
-    /** What has happened at this peer lately. Over /ws, or in an answer by lines, notifications node.events follow with what happens from now on, until the connection ends; a client that reads slowly gets the latest and how many were left out. */
+    /** Returns recent events on this peer. Over /ws or in an NDJSON response, later events follow as node.events notifications until the connection closes. A slow client receives the latest events and the number of dropped events. */
     watch(params?: Record<string, never>, options?: CallOptions): Promise<PeerEvents>
   }
   recursive: {
-    /** Calls a task off with all its parts. What was paid stays paid; one that has ended stays as it is. */
+    /** Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended. */
     cancel(params: RecursiveCancelParams, options?: CallOptions): Promise<TaskResult>
-    /** Hands over what came of a task that you did. */
+    /** Submits the result of a task assigned to you. */
     complete(params: RecursiveCompleteParams, options?: CallOptions): Promise<NotedTask>
-    /** Says that you could not do a task. What was paid for it is given back. */
+    /** Reports that a task assigned to you has failed. The payment for the task is refunded. */
     fail(params: RecursiveFailParams, options?: CallOptions): Promise<NotedTask>
-    /** A task as it is now. */
+    /** Returns the current state of a task. */
     get(params: RecursiveGetParams, options?: CallOptions): Promise<TaskResult>
-    /** This peer's tasks, the newest first. */
+    /** Lists this peer's tasks, newest first. */
     list(params?: RecursiveListParams, options?: CallOptions): Promise<ListedTask[]>
-    /** Has your model (hyperspace start --planner) plan a task with the workers that are known. Nothing is begun or paid: look at the plan, and give it to recursive.run. */
+    /** Creates a plan for a task from the known workers, using the model configured with hyperspace start --planner. Nothing is executed or paid. Review the plan, then pass it to recursive.run. */
     plan(params: RecursivePlanParams, options?: CallOptions): Promise<TaskPlan>
-    /** Says how a task goes that you do. */
+    /** Reports progress on a task assigned to you. */
     progress(params: RecursiveProgressParams, options?: CallOptions): Promise<NotedTask>
-    /** Has a task done by others: by the best free worker of its type, or step by step as a plan says. It is answered when the task has ended, unless wait is false; over the WebSocket recursive.progress tells of it meanwhile. It never costs more than its budget, with all its parts. */
+    /** Delegates a task to the best available worker for its type, or executes a plan step by step. Returns when the task ends, unless wait is false. Over the WebSocket, recursive.progress notifications report progress during the wait. The total cost, including subtasks, never exceeds the budget. */
     run(params: RecursiveRunParams, options?: CallOptions): Promise<TaskResult>
-    /** You do tasks of a type from now on, for any peer, while this WebSocket is open. Each comes as a notification recursive.task; answer it with recursive.complete or recursive.fail. When you lose the connection, serve again within a minute: you get your tasks again. */
+    /** Registers the caller as a worker for a task type while this WebSocket is open. Any peer can send tasks. Each task arrives as a recursive.task notification. Respond with recursive.complete or recursive.fail. If the connection drops, call this method again within one minute to receive your unfinished tasks again. */
     serve(params: RecursiveServeParams, options?: CallOptions): Promise<ServedTaskType>
   }
   reputation: {
-    /** Why a peer stands as it does. */
+    /** Returns a peer's reputation together with the evidence behind it. */
     explain(params: ReputationExplainParams, options?: CallOptions): Promise<PeerReputation>
-    /** How a peer stands with this one: as a provider, and what its experience weighs. */
+    /** Returns a peer's reputation as a provider, and the weight that this peer gives to its shared experience. */
     get(params: ReputationGetParams, options?: CallOptions): Promise<PeerReputation>
-    /** Says what a peer's service was worth; give exactly one of peerId, sessionId and requestId. With a payment's receipt it is gossiped, too. */
+    /** Rates a peer's service. Pass exactly one of peerId, sessionId and requestId. If a payment receipt exists, the rating is also gossiped to other peers. */
     rate(params: ReputationRateParams, options?: CallOptions): Promise<RatedPeers>
   }
   rpc: {
-    /** Describes every method of this API: an OpenRPC document with JSON Schemas. */
+    /** Returns an OpenRPC document that describes every method of this API, including JSON Schemas. */
     discover(params?: Record<string, never>, options?: CallOptions): Promise<unknown>
   }
   selfImproving: {
-    /** What is worth practising next: goals that go well sometimes, the most worth first. */
+    /** Suggests goals to practice next, most valuable first. The suggested goals succeed only some of the time. */
     curriculum(params: SelfImprovingCurriculumParams, options?: CallOptions): Promise<PracticeGoal[]>
-    /** One known run; when its record is shortened and full is true, the whole of it, from its author or a neighbour. */
+    /** Returns a run by its trajectory ID. If the stored run is truncated and full is true, fetches the complete run from its author or a connected peer. */
     get(params: SelfImprovingGetParams, options?: CallOptions): Promise<Run>
-    /** What recording a run would share: the run without its secrets, and what was taken out. Records nothing. */
+    /** Previews the data that selfImproving.recordTrajectory would share, without recording anything. Returns the redacted run and a list of the redactions. */
     preview(params: SelfImprovingPreviewParams, options?: CallOptions): Promise<RunPreview>
-    /** The best known runs of a task type, nearest to the input first. */
+    /** Returns the best known runs of a task type, ordered by similarity to the input. */
     query(params: SelfImprovingQueryParams, options?: CallOptions): Promise<Run[]>
-    /** Records a run and gossips it to every peer that follows the task type. */
+    /** Records a run (trajectory) and gossips it to every peer that follows its task type. */
     recordTrajectory(params: SelfImprovingRecordTrajectoryParams, options?: CallOptions): Promise<RecordedRun>
   }
   state: {
-    /** Begins a session with a budget. */
+    /** Starts a session with a budget. */
     begin(params: StateBeginParams, options?: CallOptions): Promise<Session>
-    /** Ends a session; again is the same. */
+    /** Ends a session. Ending a session that has already ended has no effect. */
     end(params: StateEndParams, options?: CallOptions): Promise<Session>
-    /** A session with its trace. */
+    /** Returns a session, including its trace. */
     get(params: StateGetParams, options?: CallOptions): Promise<Session>
-    /** Sessions, the newest first. */
+    /** Lists sessions, newest first. */
     list(params?: StateListParams, options?: CallOptions): Promise<ListedSession[]>
   }
   tool: {
-    /** Finds tools: local registry, then DHT, then gossip. */
+    /** Searches for tools in three tiers: the local registry, then the DHT, then gossip. */
     discover(params?: ToolDiscoverParams, options?: CallOptions): Promise<Tool[] | Discovery>
-    /** Runs a tool, here or at its provider, inside the session's budget. It pays what this peer last showed (tool.discover) or paid for the tool, or less; more only with maxPrice: else the call ends with PRICE_CHANGED, or PAYMENT_REQUIRED if no price was shown, and nothing is paid. */
+    /** Calls a local or remote tool and charges the session's budget. Without maxPrice, the call pays at most the price that tool.discover last returned or that this peer last paid for the tool. The call fails with PRICE_CHANGED if the price is higher, or with PAYMENT_REQUIRED if no price was quoted. In both cases, nothing is paid. */
     invoke(params: ToolInvokeParams, options?: CallOptions): Promise<ToolResult>
-    /** The tools that this peer offers. */
+    /** Lists the tools that this peer offers. */
     list(params?: Record<string, never>, options?: CallOptions): Promise<Tool[]>
-    /** Changes what a tool of this peer costs, and nothing else of it. Who calls it at a price that was agreed before is refused with PRICE_CHANGED, and pays nothing. */
+    /** Changes the price of a tool of this peer, leaving the rest of its definition unchanged. A call that relies on a previously agreed lower price fails with PRICE_CHANGED, and nothing is paid. */
     price(params: ToolPriceParams, options?: CallOptions): Promise<ToolName>
-    /** Offers a tool to the network. */
+    /** Registers a tool on this peer and offers it to the network. Replaces any tool with the same name. */
     register(params: ToolRegisterParams, options?: CallOptions): Promise<ToolName>
-    /** Runs a tool that streams, here or at its provider, and pays by the token ahead of what comes, inside the session's budget. Over /ws, or in an answer by lines, the tokens come as notifications tool.tokens {streamId, texts, total, cost}; else they are gathered into content, up to 1 MiB. A client that reads too slowly ends its stream. */
+    /** Calls a local or remote streaming tool, and prepays for tokens from the session's budget as the stream proceeds. Over /ws or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields streamId, texts, total and cost. Otherwise, up to 1 MiB of tokens is collected in the content field of the result. The stream is aborted if the client reads too slowly. */
     stream(params: ToolStreamParams, options?: CallOptions): Promise<StreamResult>
-    /** Withdraws a tool of this peer. */
+    /** Unregisters a tool of this peer and withdraws it from the network. */
     unregister(params: ToolUnregisterParams, options?: CallOptions): Promise<ToolName>
   }
 }
 
-/** What bridge.agentCard takes. */
+/** The parameters of bridge.agentCard. */
 export interface BridgeAgentCardParams {
-  /** The agent, as tool.discover or matrix.search gives it. */
+  /** The agent's tool ID, as returned by tool.discover or matrix.search. */
   toolId: string
 }
 
-/** What bridge.announceA2AAgent takes. */
+/** The parameters of bridge.announceA2AAgent. */
 export interface BridgeAnnounceA2AAgentParams {
-  /** The agent's card (A2A 1.0 or 0.3), or a URL: the card's, or the agent's. An agent whose card names no address is found, and can't be called. */
+  /** The agent card (A2A 1.0 or 0.3), the URL of the card, or the URL of the agent. If the card contains no endpoint address, the agent can be discovered but not called. */
   agentCard: unknown
-  /** Per call; 0: it is free. Without it a new agent is free, and one that has a price is not replaced. */
+  /** The price per call, or 0 for a free agent. If omitted, a new agent is free, and a request to replace a paid agent is rejected. */
   price?: number | string | null | undefined
-  /** The currency of the price. "USDC" unless given. */
+  /** The currency of the price. Default: "USDC". */
   currency?: string | null | undefined
-  /** Tags, besides those of the card's skills. */
+  /** Tags to publish in addition to the tags of the card's skills. */
   capabilities?: string[] | null | undefined
-  /** Headers of each request to the agent, as Authorization. Kept in the data directory, never shown. */
+  /** HTTP headers to send with every request to the agent, such as Authorization. The headers are stored in the data directory and are never displayed. */
   headers?: Record<string, string> | null | undefined
 }
 
-/** What bridge.registerMCPServer takes. */
+/** The parameters of bridge.registerMCPServer. */
 export interface BridgeRegisterMCPServerParams {
-  /** stdio://COMMAND or http(s)://… */
+  /** The server address: stdio://COMMAND, or an http:// or https:// URL. */
   url: string
-  /** Arguments of the command. */
+  /** The command-line arguments for a stdio server. */
   args?: string[] | null | undefined
-  /** Environment of the command, besides PATH, HOME, LANG and TMPDIR. Kept in the data directory, never shown. */
+  /** Environment variables for a stdio server, in addition to PATH, HOME, LANG and TMPDIR. The variables are stored in the data directory and are never displayed. */
   env?: Record<string, string> | null | undefined
-  /** Headers of each request to an http(s) server, as Authorization. Kept in the data directory, never shown. */
+  /** HTTP headers to send with every request to an HTTP server, such as Authorization. The headers are stored in the data directory and are never displayed. */
   headers?: Record<string, string> | null | undefined
-  /** The server's names of the tools that others may run. ["*"] means all, also those that write or delete, and those that the server adds later. */
+  /** The names of the server's tools that other peers may call. ["*"] offers all tools, including tools that write or delete data and tools that the server adds later. */
   tools?: string[] | null | undefined
-  /** Per call of each; 0: they are free. Without it those of a new server are free, and those that have a price are not replaced. */
+  /** The price per call for each tool, or 0 for free tools. If omitted, the tools of a new server are free, and a request to replace paid tools is rejected. */
   price?: number | string | null | undefined
-  /** The currency of the price. "USDC" unless given. */
+  /** The currency of the price. Default: "USDC". */
   currency?: string | null | undefined
-  /** Tags of each. */
+  /** The tags to apply to each tool. */
   capabilities?: string[] | null | undefined
-  /** How long the answer waits for the server to start; 300000 unless given, 60000 for http(s). A server that is still starting then goes on, and the next registration waits for it again. */
+  /** The time to wait for the server to start, in milliseconds. Defaults to 300000 for stdio servers and 60000 for HTTP servers. After a timeout, the server continues to start, and the next registration waits for it again. */
   startTimeoutMs?: number | null | undefined
-  /** Whether the command keeps nothing between calls, in itself or in files: then several processes of this peer may run it at once, each for some of the calls. false unless given. */
+  /** Whether the stdio server keeps no state between calls, in memory or in files. If true, several processes of this peer may each run an instance and share the calls. Default: false. */
   stateless?: boolean | null | undefined
 }
 
-/** What bridge.settleMPP takes. */
+/** The parameters of bridge.settleMPP. */
 export interface BridgeSettleMPPParams {
-  /** The session that pays. */
+  /** The ID of the session to charge. */
   sessionId: string
-  /** What is owed: the server is paid what it asks for, and nothing if that is more. */
+  /** The maximum amount to pay. The server is paid the price that it requests. If that price exceeds this amount, nothing is paid. */
   amount: number | string
-  /** The currency of amount. A USDC counts as a USD. "USD" unless given. */
+  /** The currency of the amount. USD and USDC are treated as equal. Default: "USD". */
   currency?: string | null | undefined
-  /** What to pay for, with GET: https://…, or http://… on this machine. Without it, the session's last request that a server wanted to be paid for is sent again; it is remembered until the peer stops. */
+  /** The URL to request with GET: an https:// URL, or an http:// URL on this machine. If omitted, the session's last unpaid request is resent. That request is retained until the peer stops. */
   url?: string | null | undefined
-  /** For each request. 30000 unless given. */
+  /** The timeout for each HTTP request, in milliseconds. Default: 30000. */
   timeoutMs?: number | null | undefined
-  /** Repeated, it gives the same answer, and is not paid again. */
+  /** The idempotency key. A retry with the same key returns the same response and does not pay again. */
   idempotencyKey?: string | null | undefined
 }
 
-/** What gossip.publish takes. */
+/** The parameters of gossip.publish. */
 export interface GossipPublishParams {
-  /** The topic. */
+  /** The topic name. */
   topic: string
-  /** At most 1 MiB. */
+  /** The message payload, base64-encoded in JSON. The maximum size is 1 MiB. */
   data: string
 }
 
-/** What gossip.subscribe takes. */
+/** The parameters of gossip.subscribe. */
 export interface GossipSubscribeParams {
-  /** The topic. */
+  /** The topic name. */
   topic: string
 }
 
-/** What gossip.unsubscribe takes. */
+/** The parameters of gossip.unsubscribe. */
 export interface GossipUnsubscribeParams {
-  /** The topic. */
+  /** The topic name. */
   topic: string
 }
 
-/** What guard.check takes. */
+/** The parameters of guard.check. */
 export interface GuardCheckParams {
-  /** The session's id. */
+  /** The session ID. */
   sessionId: string
-  /** What is to be done, as inference.request. */
+  /** The name of the operation, such as inference.request. */
   operation: string
-  /** What it may cost, in the session's currency. */
+  /** The estimated cost of the operation, in the session's currency. */
   estimatedCost: number | string
 }
 
-/** What learning.context takes. */
+/** The parameters of learning.context. */
 export interface LearningContextParams {
-  /** 1 to 64 of a–z 0–9 . _ - */
+  /** The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. */
   taskType: string
-  /** What is to be done. */
+  /** The input of the next run. */
   input?: unknown
-  /** Most bullets. Exemplars are at most 3, with a tokenBudget 8. 8 unless given. */
+  /** The maximum number of bullets to return. The result also contains up to 3 exemplars, or up to 8 if tokenBudget is set. Default: 8. */
   limit?: number | null | undefined
-  /** Most tokens (o200k) of the texts; unbounded unless given. */
+  /** The maximum size of the returned text, in tokens (o200k encoding). If omitted, the size is unlimited. */
   tokenBudget?: number | null | undefined
-  /** The session that the run will be recorded with. */
+  /** The ID of the session that the run will be recorded with. */
   sessionId?: string | null | undefined
-  /** Whose notes are looked through for the input: "mine", "network", which shows others hashes of its words, or "none". "mine" unless given. */
+  /** The notes to search for the input. "mine" searches your notes. "network" also searches shared notes, which sends hashes of the input's words to other peers. "none" skips the search. Default: "mine". */
   notes?: "mine" | "network" | "none" | null | undefined
 }
 
-/** What learning.follow takes. */
+/** The parameters of learning.follow. */
 export interface LearningFollowParams {
-  /** 1 to 64 of a–z 0–9 . _ - */
+  /** The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. */
   taskType: string
 }
 
-/** What learning.playbook takes. */
+/** The parameters of learning.playbook. */
 export interface LearningPlaybookParams {
-  /** 1 to 64 of a–z 0–9 . _ - */
+  /** The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. */
   taskType: string
 }
 
-/** What learning.reflect takes. */
+/** The parameters of learning.reflect. */
 export interface LearningReflectParams {
-  /** How it ended. */
+  /** The outcome of the run. */
   outcome: "success" | "failure"
-  /** What was learnt, a sentence each. */
+  /** The lessons learned from the run, one sentence each. */
   insights: string[]
-  /** The run: a trajectory id, or what was done. */
+  /** The run that produced the insights, as a trajectory ID or a free-form description. */
   execution?: unknown
-  /** 1 to 64 of a–z 0–9 . _ - "general" unless given. */
+  /** The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. Default: "general". */
   taskType?: string | null | undefined
 }
 
-/** What learning.taskTypes takes. */
+/** The parameters of learning.taskTypes. */
 export interface LearningTaskTypesParams {
-  /** What is to be done, in words; all unless given. */
+  /** A natural-language description of the task. If omitted, all task types match. */
   query?: string | null | undefined
-  /** Most task types. 100 unless given. */
+  /** The maximum number of task types to return. Default: 100. */
   limit?: number | null | undefined
 }
 
-/** What ledger.audit takes. */
+/** The parameters of ledger.audit. */
 export interface LedgerAuditParams {
-  /** Compare only the lines and the balance of this account. */
+  /** Audits only the lines and balance of this account. */
   account?: string | null | undefined
 }
 
-/** What ledger.balances takes. */
+/** The parameters of ledger.balances. */
 export interface LedgerBalancesParams {
-  /** Only accounts that begin so: peer:, channel:, session:, escrow:, wallet:, gas:, cash, income or expense. */
+  /** Returns only accounts whose names start with this prefix, such as "peer:", "channel:", "session:", "escrow:", "wallet:", "gas:", "cash", "income" or "expense". */
   prefix?: string | null | undefined
-  /** Go on after this account, the next of the answer before. */
+  /** The account after which to continue. Pass the next field of the previous page. */
   after?: string | null | undefined
-  /** Most accounts. 100 unless given. */
+  /** The maximum number of accounts to return. Default: 100. */
   limit?: number | null | undefined
 }
 
-/** What ledger.credit takes. */
+/** The parameters of ledger.credit. */
 export interface LedgerCreditParams {
-  /** Its peer id. */
+  /** The ID of the other peer. */
   peer: string
 }
 
-/** What ledger.income takes. */
+/** The parameters of ledger.income. */
 export interface LedgerIncomeParams {
-  /** What it is summed by; days are those of UTC. "tool" unless given. */
+  /** The field to group by. Days are in UTC. Default: "tool". */
   by?: "tool" | "buyer" | "day" | null | undefined
-  /** Only from this time's day on; all unless given. */
+  /** Includes only income from the UTC day of this timestamp onward. If omitted, all income is included. */
   since?: string | null | undefined
-  /** Most sums: the largest, or the newest days. 100 unless given. */
+  /** The maximum number of groups to return. The largest totals come first, or the most recent days when grouping by day. Default: 100. */
   limit?: number | null | undefined
 }
 
-/** What ledger.limit takes. */
+/** The parameters of ledger.limit. */
 export interface LedgerLimitParams {
-  /** Its peer id. */
+  /** The ID of the other peer. */
   peer: string
-  /** The most that it may owe, net; without it this peer's usual limit (--max-credit). */
+  /** The maximum net amount that the other peer may owe. If omitted, the default limit (--max-credit) applies. */
   limit?: number | string | null | undefined
-  /** The currency of limit. "USDC" unless given. */
+  /** The currency of the limit. Default: "USDC". */
   currency?: string | null | undefined
 }
 
-/** What ledger.paid takes. */
+/** The parameters of ledger.paid. */
 export interface LedgerPaidParams {
-  /** Its peer id. */
+  /** The ID of the peer that was paid. */
   peer: string
-  /** How much. */
+  /** The amount paid. */
   amount: number | string
-  /** The currency of amount. "USDC" unless given. */
+  /** The currency of the amount. Default: "USDC". */
   currency?: string | null | undefined
-  /** Names the payment: the same one is not counted twice. */
+  /** A unique reference for the payment. Payments with the same reference are counted only once. */
   reference?: string | null | undefined
-  /** What for. */
+  /** A description of the payment. */
   memo?: string | null | undefined
 }
 
-/** What ledger.received takes. */
+/** The parameters of ledger.received. */
 export interface LedgerReceivedParams {
-  /** Its peer id. */
+  /** The ID of the peer that paid. */
   peer: string
-  /** How much. */
+  /** The amount received. */
   amount: number | string
-  /** The currency of amount. "USDC" unless given. */
+  /** The currency of the amount. Default: "USDC". */
   currency?: string | null | undefined
-  /** Names the payment: the same one is not counted twice. */
+  /** A unique reference for the payment. Payments with the same reference are counted only once. */
   reference?: string | null | undefined
-  /** What for. */
+  /** A description of the payment. */
   memo?: string | null | undefined
 }
 
-/** What ledger.settlements takes. */
+/** The parameters of ledger.settlements. */
 export interface LedgerSettlementsParams {
-  /** Only this round, as 20261123T075000Z; the newest ones unless given. */
+  /** Returns only this round, such as 20261123T075000Z. If omitted, the most recent rounds are returned. */
   round?: string | null | undefined
 }
 
-/** What ledger.statement takes. */
+/** The parameters of ledger.statement. */
 export interface LedgerStatementParams {
-  /** As peer:12D3KooW…, channel:0x…, session:ses_…, income. */
+  /** The account name, such as peer:12D3KooW…, channel:0x…, session:ses_… or income. */
   account: string
-  /** Only this currency's lines. */
+  /** Returns only lines in this currency. */
   currency?: string | null | undefined
-  /** Go on after this cursor, the next of the answer before. */
+  /** The cursor after which to continue. Pass the next field of the previous page. */
   after?: string | null | undefined
-  /** Most lines. 100 unless given. */
+  /** The maximum number of lines to return. Default: 100. */
   limit?: number | null | undefined
 }
 
-/** What matrix.feedback takes. */
+/** The parameters of matrix.feedback. */
 export interface MatrixFeedbackParams {
-  /** 1: it was useful; -1: it was not. */
+  /** The vote: 1 if the result was useful, or -1 if it was not. */
   vote: 1 | -1
-  /** The capability, as matrix.search gives it; or give result. */
+  /** The capability ID, as returned by matrix.search. Pass either id or result. */
   id?: string | null | undefined
-  /** What was asked; not needed with a result of matrix.search. */
+  /** The search query. Not required if result comes from matrix.search. */
   query?: string | null | undefined
-  /** A whole result of matrix.search, in place of id and query; or one of tool.discover, in place of id. */
+  /** A complete search result. A result from matrix.search replaces id and query. A result from tool.discover replaces only id. */
   result?: JudgedResult | null | undefined
 }
 
-/** What matrix.register takes. */
+/** The parameters of matrix.register. */
 export interface MatrixRegisterParams {
-  /** What it is; tools are registered with tool.register. */
+  /** The capability type. To register a tool, use tool.register. */
   type: "skill" | "agent"
-  /** 1 to 128 of A–Z a–z 0–9 _ . - */
+  /** The capability name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens. */
   name: string
-  /** What it does or can, for agents. */
+  /** A description of the capability, written for agents. */
   description: string
-  /** Lower-case tags it is found by. */
+  /** Lowercase tags for discovery. */
   tags?: string[] | null | undefined
 }
 
-/** What matrix.search takes. */
+/** The parameters of matrix.search. */
 export interface MatrixSearchParams {
-  /** What is to be done, in words. */
+  /** A natural-language description of the task. */
   query: string
-  /** "tool", "skill", "agent"; all unless given. */
+  /** The capability types to include: "tool", "skill" or "agent". If omitted, all types are included. */
   types?: string[] | null | undefined
-  /** Most hits. 10 unless given. */
+  /** The maximum number of results to return. Default: 10. */
   limit?: number | null | undefined
 }
 
-/** What matrix.unregister takes. */
+/** The parameters of matrix.unregister. */
 export interface MatrixUnregisterParams {
-  /** What it is. */
+  /** The capability type. */
   type: "skill" | "agent"
-  /** Its name. */
+  /** The capability name. */
   name: string
 }
 
-/** What memory.export takes. */
+/** The parameters of memory.export. */
 export interface MemoryExportParams {
-  /** The id of the last note of the page before. */
+  /** The pagination cursor: the ID of the last note on the previous page. */
   before?: string | null | undefined
-  /** Most notes. 1000 unless given. */
+  /** The maximum number of notes to return. Default: 1000. */
   limit?: number | null | undefined
-  /** Also the key: whoever has it reads your private notes. false unless given. */
+  /** Whether to include the encryption key. Anyone who has the key can read your private notes. Default: false. */
   withKey?: boolean | null | undefined
 }
 
-/** What memory.forget takes. */
+/** The parameters of memory.forget. */
 export interface MemoryForgetParams {
-  /** One note. */
+  /** The ID of the note to delete. */
   id?: string | null | undefined
-  /** All of a session. */
+  /** The ID of the session whose notes to delete. */
   sessionId?: string | null | undefined
-  /** All notes. false unless given. */
+  /** Whether to delete all of your notes. Default: false. */
   all?: boolean | null | undefined
 }
 
-/** What memory.get takes. */
+/** The parameters of memory.get. */
 export interface MemoryGetParams {
-  /** Its id. */
+  /** The note ID. */
   id: string
 }
 
-/** What memory.list takes. */
+/** The parameters of memory.list. */
 export interface MemoryListParams {
-  /** Only of this session. */
+  /** Returns only notes from this session. */
   sessionId?: string | null | undefined
-  /** The id of the last note of the page before. */
+  /** The pagination cursor: the ID of the last note on the previous page. */
   before?: string | null | undefined
-  /** Most notes. 100 unless given. */
+  /** The maximum number of notes to return. Default: 100. */
   limit?: number | null | undefined
 }
 
-/** What memory.recall takes. */
+/** The parameters of memory.recall. */
 export interface MemoryRecallParams {
-  /** What is looked for, in words. */
+  /** The natural-language search query. */
   query: string
-  /** "mine": your own notes; "session": of one session; "network": your own, and what all peers share. Only the last one shows others the question, as hashes of its words. "mine" unless given. */
+  /** The notes to search. "mine" searches your notes. "session" searches your notes from one session. "network" searches your notes and all shared notes. Only "network" sends the query to other peers, as hashes of its words. Default: "mine". */
   scope?: "mine" | "session" | "network" | null | undefined
-  /** Only notes of this session. */
+  /** Returns only notes from this session. */
   sessionId?: string | null | undefined
-  /** Only notes that have all of them. */
+  /** Returns only notes that have all of these tags. */
   tags?: string[] | null | undefined
-  /** Only notes from then on. */
+  /** Returns only notes written at or after this time. */
   since?: string | null | undefined
-  /** Only notes before then. */
+  /** Returns only notes written before this time. */
   until?: string | null | undefined
-  /** Most notes. 10 unless given. */
+  /** The maximum number of notes to return. Default: 10. */
   limit?: number | null | undefined
 }
 
-/** What memory.restore takes. */
+/** The parameters of memory.restore. */
 export interface MemoryRestoreParams {
-  /** The key of private notes, as memory.export gives it. The one of this peer unless given. */
+  /** The encryption key for private notes, as returned by memory.export. Defaults to this peer's current key. */
   key?: string | null | undefined
 }
 
-/** What memory.store takes. */
+/** The parameters of memory.store. */
 export interface MemoryStoreParams {
-  /** A text; other JSON is kept as its text. */
+  /** The content of the note. A value that is not a string is stored as JSON text. */
   content: unknown
-  /** The session that it belongs to. */
+  /** The ID of the session to associate with the note. */
   sessionId?: string | null | undefined
-  /** Everybody may find it, without its secrets. Else it leaves this peer encrypted only. false unless given. */
+  /** Whether any peer can find the note. Secrets are redacted from shared notes. Private notes are encrypted before they leave this peer. Default: false. */
   shared?: boolean | null | undefined
-  /** Words to filter by. */
+  /** Tags to filter by in memory.recall. */
   tags?: string[] | null | undefined
-  /** When it is forgotten by itself. */
+  /** The time at which the note is deleted automatically. If omitted, the note does not expire. */
   expiresAt?: string | null | undefined
-  /** The id of an older note of yours that it replaces; that one stays, and says what replaces it. */
+  /** The ID of an older note of yours that this note supersedes. The older note is retained, and its replacedBy field refers to the new note. */
   replaces?: string | null | undefined
 }
 
-/** What micropayments.channel.close takes. */
+/** The parameters of micropayments.channel.close. */
 export interface MicropaymentsChannelCloseParams {
-  /** 0x and 64 hex digits, as micropayments.channel.list gives it. */
+  /** The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
   channelId: string
 }
 
-/** What micropayments.channel.get takes. */
+/** The parameters of micropayments.channel.get. */
 export interface MicropaymentsChannelGetParams {
-  /** 0x and 64 hex digits, as micropayments.channel.list gives it. */
+  /** The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
   channelId: string
 }
 
-/** What micropayments.channel.open takes. */
+/** The parameters of micropayments.channel.open. */
 export interface MicropaymentsChannelOpenParams {
-  /** The payee's peer id. */
+  /** The payee's peer ID. */
   payee: string
-  /** What can be paid over it. */
+  /** The amount to make available for payments over the channel. */
   budget: number | string
-  /** The channel's currency. "USDC" unless given. */
+  /** The channel's currency. Default: "USDC". */
   currency?: string | null | undefined
-  /** EIP-155 id of a configured chain; without it the channel is on trust. */
+  /** The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, the channel is backed by credit. */
   chain?: number | null | undefined
 }
 
-/** What micropayments.channel.pay takes. */
+/** The parameters of micropayments.channel.pay. */
 export interface MicropaymentsChannelPayParams {
-  /** 0x and 64 hex digits, as micropayments.channel.list gives it. */
+  /** The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
   channelId: string
-  /** What to pay, in the channel's currency. */
+  /** The amount to pay, in the channel's currency. */
   amount: number | string
-  /** What it is for. */
+  /** A description of the payment. */
   memo?: string | null | undefined
-  /** The same one is not charged again. */
+  /** The idempotency key. Requests with the same ID are charged only once. If omitted, an ID is generated. */
   requestId?: string | null | undefined
-  /** The session whose budget pays; without one, nothing but the channel's deposit limits the payment. */
+  /** The ID of the session to charge. If omitted, only the channel's deposit limits the payment. */
   sessionId?: string | null | undefined
 }
 
-/** What micropayments.channel.topUp takes. */
+/** The parameters of micropayments.channel.topUp. */
 export interface MicropaymentsChannelTopUpParams {
-  /** 0x and 64 hex digits, as micropayments.channel.list gives it. */
+  /** The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
   channelId: string
-  /** How much to add. */
+  /** The amount to add, in the channel's currency. */
   amount: number | string
 }
 
-/** What micropayments.channel.transfer takes. */
+/** The parameters of micropayments.channel.transfer. */
 export interface MicropaymentsChannelTransferParams {
-  /** 0x and 64 hex digits, as micropayments.channel.list gives it. */
+  /** The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
   channelId: string
-  /** EIP-155 id of a configured chain. */
+  /** The EIP-155 ID of the target chain, which must be configured. */
   toChain: number
 }
 
-/** What micropayments.channel.transferred takes. */
+/** The parameters of micropayments.channel.transferred. */
 export interface MicropaymentsChannelTransferredParams {
-  /** 0x and 64 hex digits, as micropayments.channel.list gives it. */
+  /** The ID of the original channel (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
   channelId: string
 }
 
-/** What micropayments.fetch takes. */
+/** The parameters of micropayments.fetch. */
 export interface MicropaymentsFetchParams {
-  /** https://…, or http://… on this machine; other http is not paid. */
+  /** The URL to request. Payments require an https:// URL, or an http:// URL on this machine. */
   url: string
-  /** The session that pays. */
+  /** The ID of the session to charge. */
   sessionId: string
-  /** Most that may be paid. */
+  /** The maximum amount to pay. */
   maxPrice: number | string
-  /** The currency of maxPrice. "USDC" unless given. */
+  /** The currency of maxPrice. Default: "USDC". */
   currency?: string | null | undefined
-  /** The HTTP method. "GET" unless given. */
+  /** The HTTP method. Default: "GET". */
   method?: string | null | undefined
-  /** Those of payments and connections are not the caller's. */
+  /** The HTTP request headers. Payment and connection headers are reserved for the peer. */
   headers?: Record<string, string> | null | undefined
-  /** Text, or JSON that is sent as such. */
+  /** The request body. A string is sent unchanged, and any other value is sent as JSON. */
   body?: unknown
-  /** Names the call; made and returned unless given. After PAYMENT_PENDING the same call with the same key sends the same payment again and signs no other. */
+  /** The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the same key. The retry resends the same payment and never signs a new one. */
   idempotencyKey?: string | null | undefined
-  /** For each request. 30000 unless given. */
+  /** The timeout for each HTTP request, in milliseconds. Default: 30000. */
   timeoutMs?: number | null | undefined
 }
 
-/** What node.connect takes. */
+/** The parameters of node.connect. */
 export interface NodeConnectParams {
-  /** As /ip4/127.0.0.1/tcp/4001/p2p/12D3KooW… */
+  /** The peer's multiaddr, such as /ip4/127.0.0.1/tcp/4001/p2p/12D3KooW…. */
   multiaddr: string
 }
 
-/** What recursive.cancel takes. */
+/** The parameters of recursive.cancel. */
 export interface RecursiveCancelParams {
-  /** Its id. */
+  /** The task ID. */
   taskId: string
 }
 
-/** What recursive.complete takes. */
+/** The parameters of recursive.complete. */
 export interface RecursiveCompleteParams {
-  /** What recursive.task gave. */
+  /** The task ID from the recursive.task notification. */
   taskId: string
-  /** A text, or data. */
+  /** The result, as a string or structured data. */
   output: unknown
 }
 
-/** What recursive.fail takes. */
+/** The parameters of recursive.fail. */
 export interface RecursiveFailParams {
-  /** What recursive.task gave. */
+  /** The task ID from the recursive.task notification. */
   taskId: string
-  /** Why not. */
+  /** The reason for the failure. */
   error: string
 }
 
-/** What recursive.get takes. */
+/** The parameters of recursive.get. */
 export interface RecursiveGetParams {
-  /** Its id. */
+  /** The task ID. */
   taskId: string
-  /** True: answered when it has ended. false unless given. */
+  /** Whether to wait for the task to end before returning. Default: false. */
   wait?: boolean | null | undefined
 }
 
-/** What recursive.list takes. */
+/** The parameters of recursive.list. */
 export interface RecursiveListParams {
-  /** Only of this session. */
+  /** Returns only tasks from this session. */
   sessionId?: string | null | undefined
-  /** The id of the last task of the page before. */
+  /** The pagination cursor: the ID of the last task on the previous page. */
   before?: string | null | undefined
-  /** Most tasks. 100 unless given. */
+  /** The maximum number of tasks to return. Default: 100. */
   limit?: number | null | undefined
 }
 
-/** What recursive.plan takes. */
+/** The parameters of recursive.plan. */
 export interface RecursivePlanParams {
-  /** What is to be done: a text, or data. */
+  /** The task, as a string or structured data. */
   task: unknown
 }
 
-/** What recursive.progress takes. */
+/** The parameters of recursive.progress. */
 export interface RecursiveProgressParams {
-  /** What recursive.task gave. */
+  /** The task ID from the recursive.task notification. */
   taskId: string
-  /** A sentence. */
+  /** A one-sentence progress message. */
   progress: string
 }
 
-/** What recursive.run takes. */
+/** The parameters of recursive.run. */
 export interface RecursiveRunParams {
-  /** What is to be done: a text, or data. */
+  /** The task, as a string or structured data. */
   task: unknown
-  /** Who can do it, as research. Without it, and without a plan, the agent whose description fits best is asked. */
+  /** The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the best-matching description is used. */
   taskType?: string | null | undefined
-  /** The steps that it is made of. */
+  /** The plan that divides the task into steps. */
   plan?: TaskPlan | null | undefined
-  /** The session that pays. Without one the task has the budget that you give here. */
+  /** The ID of the session to charge. If omitted, the task is limited only by its own budget parameter. */
   sessionId?: string | null | undefined
-  /** The most that it may cost. What is left in the session unless given; it is set aside there until the task has ended. */
+  /** The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends. */
   budget?: number | string | null | undefined
-  /** For all of it. 600000 unless given. */
+  /** The timeout for the whole task, in milliseconds. Default: 600000. */
   timeoutMs?: number | null | undefined
-  /** False: answered at once; recursive.get tells how it goes. true unless given. */
+  /** Whether to wait for the task to end. If false, the call returns immediately, and you can poll recursive.get for the status. Default: true. */
   wait?: boolean | null | undefined
-  /** Whether the run is recorded, and peers learn from it. Only tasks with a type are. true unless given. */
+  /** Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded. Default: true. */
   share?: boolean | null | undefined
-  /** Repeated, it is the same task, and is neither done nor paid again. */
+  /** The idempotency key. A retry with the same key returns the same task, which is not executed or paid again. */
   idempotencyKey?: string | null | undefined
 }
 
-/** What recursive.serve takes. */
+/** The parameters of recursive.serve. */
 export interface RecursiveServeParams {
-  /** 1 to 64 of a-z 0-9 . _ -, as research. */
+  /** The task type, such as "research": 1 to 64 lowercase letters, digits, dots, underscores or hyphens. */
   taskType: string
-  /** What you do, for other agents. "" unless given. */
+  /** A description of the work that you offer, written for other agents. Default: "". */
   description?: string | null | undefined
-  /** Of one task; 0: it is free. Without it a new task type is free, and one that has a price here is refused. */
+  /** The price per task, or 0 for free tasks. If omitted, a new task type is free, and the request is rejected if the task type already has a price on this peer. */
   price?: number | string | null | undefined
-  /** The currency of price. "USDC" unless given. */
+  /** The currency of the price. Default: "USDC". */
   currency?: string | null | undefined
-  /** How many tasks you do at once. 1 unless given. */
+  /** The maximum number of tasks that you work on concurrently. Default: 1. */
   atOnce?: number | null | undefined
 }
 
-/** What reputation.explain takes. */
+/** The parameters of reputation.explain. */
 export interface ReputationExplainParams {
-  /** Whom it is about. */
+  /** The ID of the peer to look up. */
   peerId: string
 }
 
-/** What reputation.get takes. */
+/** The parameters of reputation.get. */
 export interface ReputationGetParams {
-  /** Whom it is about. */
+  /** The ID of the peer to look up. */
   peerId: string
 }
 
-/** What reputation.rate takes. */
+/** The parameters of reputation.rate. */
 export interface ReputationRateParams {
-  /** -1 (bad) to 1 (good). */
+  /** The rating. Negative values are bad, and positive values are good. */
   value: number
-  /** The peer. */
+  /** The ID of the peer to rate. */
   peerId?: string | null | undefined
-  /** A session: whoever was paid in it. */
+  /** The ID of a session. Rates every peer that was paid in the session. */
   sessionId?: string | null | undefined
-  /** A paid call: its receipt's requestId. */
+  /** The requestId from the receipt of a paid call. Rates the provider of the call. */
   requestId?: string | null | undefined
 }
 
-/** What selfImproving.curriculum takes. */
+/** The parameters of selfImproving.curriculum. */
 export interface SelfImprovingCurriculumParams {
-  /** 1 to 64 of a–z 0–9 . _ - */
+  /** The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. */
   taskType: string
-  /** Most goals. 10 unless given. */
+  /** The maximum number of goals to return. Default: 10. */
   limit?: number | null | undefined
 }
 
-/** What selfImproving.get takes. */
+/** The parameters of selfImproving.get. */
 export interface SelfImprovingGetParams {
-  /** 1 to 64 of a–z 0–9 . _ - */
+  /** The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. */
   taskType: string
-  /** 64 lower-case hex digits. */
+  /** The trajectory ID: 64 lowercase hex digits. */
   trajectoryId: string
-  /** Fetch what is shortened. false unless given. */
+  /** Whether to fetch the complete run if the stored run is truncated. Default: false. */
   full?: boolean | null | undefined
 }
 
-/** What selfImproving.preview takes. */
+/** The parameters of selfImproving.preview. */
 export interface SelfImprovingPreviewParams {
-  /** 1 to 64 of a–z 0–9 . _ - */
+  /** The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. */
   taskType: string
-  /** As selfImproving.recordTrajectory takes it, and so the others. */
+  /** The steps of the run, in the same format as for selfImproving.recordTrajectory. */
   steps: RunStep[]
-  /** How well it went. */
+  /** The reward of the run. Higher is better. */
   reward: number
-  /** What was asked. */
+  /** The input of the run. */
   input?: unknown
-  /** What came out. */
+  /** The output of the run. */
   output?: unknown
-  /** The session it ran in. */
+  /** The ID of the session in which the run took place. */
   sessionId?: string | null | undefined
-  /** What learning.context handed out for it. */
+  /** The context ID that learning.context returned for this run. */
   contextId?: string | null | undefined
-  /** The trajectory id of the failed run that it repairs. */
+  /** The trajectory ID of a failed run that this run repairs. */
   repairs?: string | null | undefined
 }
 
-/** What selfImproving.query takes. */
+/** The parameters of selfImproving.query. */
 export interface SelfImprovingQueryParams {
-  /** 1 to 64 of a–z 0–9 . _ - */
+  /** The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. */
   taskType: string
-  /** What is to be done. */
+  /** The task input to find similar runs for. */
   input?: unknown
-  /** Most runs. 10 unless given. */
+  /** The maximum number of runs to return. Default: 10. */
   limit?: number | null | undefined
 }
 
-/** What selfImproving.recordTrajectory takes. */
+/** The parameters of selfImproving.recordTrajectory. */
 export interface SelfImprovingRecordTrajectoryParams {
-  /** 1 to 64 of a–z 0–9 . _ - */
+  /** The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens. */
   taskType: string
-  /** What was done; a session's trace fits as it is. The run has at most 256 KiB. */
+  /** The steps of the run. A session's trace can be passed unchanged. The maximum size of the whole run is 256 KiB. */
   steps: RunStep[]
-  /** How well it went. */
+  /** The reward of the run. Higher is better. */
   reward: number
-  /** What was asked. */
+  /** The input of the run. */
   input?: unknown
-  /** What came out. */
+  /** The output of the run. */
   output?: unknown
-  /** The session it ran in; stays on this peer. */
+  /** The ID of the session in which the run took place. This ID is not shared with other peers. */
   sessionId?: string | null | undefined
-  /** What learning.context handed out for it: credited with the outcome, once; stays on this peer. */
+  /** The context ID that learning.context returned for this run. The context is credited with the run's outcome once. This ID is not shared with other peers. */
   contextId?: string | null | undefined
-  /** The trajectory id of the failed run of the same input that it repairs. */
+  /** The trajectory ID of a failed run with the same input that this run repairs. */
   repairs?: string | null | undefined
 }
 
-/** What state.begin takes. */
+/** The parameters of state.begin. */
 export interface StateBeginParams {
-  /** What the session may spend in all. */
+  /** The total budget of the session. */
   budget: BudgetTerms
-  /** Whose session it is. */
+  /** The ID of the agent that owns the session. */
   agentId?: string | null | undefined
-  /** Free JSON that comes back with the session. */
+  /** Arbitrary JSON to store and return with the session. */
   context?: unknown
-  /** Repeated with the same terms, it gives the session that it began. */
+  /** The idempotency key. A retry with the same key and parameters returns the existing session. */
   idempotencyKey?: string | null | undefined
 }
 
-/** What state.end takes. */
+/** The parameters of state.end. */
 export interface StateEndParams {
-  /** The session's id. */
+  /** The session ID. */
   sessionId: string
-  /** What came of it. */
+  /** The result to store with the session, as arbitrary JSON. */
   result?: unknown
 }
 
-/** What state.get takes. */
+/** The parameters of state.get. */
 export interface StateGetParams {
-  /** The session's id. */
+  /** The session ID. */
   sessionId: string
 }
 
-/** What state.list takes. */
+/** The parameters of state.list. */
 export interface StateListParams {
-  /** Most sessions. 20 unless given. */
+  /** The maximum number of sessions to return. Default: 20. */
   limit?: number | null | undefined
 }
 
-/** What tool.discover takes. */
+/** The parameters of tool.discover. */
 export interface ToolDiscoverParams {
-  /** What is to be done, in words. */
+  /** A natural-language description of the task. */
   query?: string | null | undefined
-  /** Tags, of which a tool needs one; more of them rank it higher. */
+  /** The tags to match. A tool must have at least one of the tags, and ranks higher if it has more. */
   capabilities?: string[] | null | undefined
-  /** Least reputation of the provider; peers that nothing speaks against pass. */
+  /** The minimum reputation of the provider. Providers with no negative evidence always pass this filter. */
   minReputation?: number | null | undefined
-  /** The most that a call may cost. */
+  /** The maximum price per call. */
   maxPrice?: number | string | null | undefined
-  /** The currency of maxPrice. "USDC" unless given. */
+  /** The currency of maxPrice. Default: "USDC". */
   currency?: string | null | undefined
-  /** Tools below it are no answer: a score says how much of the query a tool speaks of, or how well it has served such queries. 0.1 unless given. */
+  /** The minimum relevance score. The score measures how much of the query a tool matches, or how well the tool has served similar queries. Default: 0.1. */
   minScore?: number | null | undefined
-  /** Most tools. 10 unless given. */
+  /** The maximum number of tools to return. Default: 10. */
   limit?: number | null | undefined
-  /** For all tiers together. 3000 unless given. */
+  /** The total timeout for all tiers, in milliseconds. Default: 3000. */
   timeoutMs?: number | null | undefined
-  /** Give the tools with the reason why there are none, and how many each tier brought. false unless given. */
+  /** Whether to return a Discovery object instead of an array. The object adds the number of tools found in each tier, and the reason for an empty result. Default: false. */
   explain?: boolean | null | undefined
 }
 
-/** What tool.invoke takes. */
+/** The parameters of tool.invoke. */
 export interface ToolInvokeParams {
-  /** As tool.discover gives it. */
+  /** The tool ID, as returned by tool.discover. */
   toolId: string
-  /** The session that pays. */
+  /** The ID of the session to charge. */
   sessionId: string
-  /** What the tool's inputSchema asks for; {} unless given. */
+  /** The tool's parameters, which must match its inputSchema. Defaults to {}. */
   params?: Record<string, unknown> | null | undefined
-  /** The most that the call may cost, in the session's currency. */
+  /** The maximum price of the call, in the session's currency. */
   maxPrice?: number | string | null | undefined
-  /** Names the call within its session, in 1 to 256 characters. Repeated with the same tool and params, it gives the same answer, also after a restart of this peer, and is neither run nor paid again. ALREADY_SERVED: its answer is not kept any more. */
+  /** An idempotency key of 1 to 256 characters, unique within the session. A retry with the same key, tool and params returns the same result without running or paying again, even after this peer restarts. If the result is no longer stored, the retry fails with ALREADY_SERVED. */
   idempotencyKey?: string | null | undefined
-  /** How long the call may take. 30000 unless given. */
+  /** The timeout for the call, in milliseconds. Default: 30000. */
   timeoutMs?: number | null | undefined
-  /** Full path of the folder whose files this peer's own tools may read in this call, and in which relative names begin; the peer's open folders unless given. Other peers never learn it. */
+  /** The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the peer's open folders. The path is never sent to other peers. */
   folder?: string | null | undefined
 }
 
-/** What tool.price takes. */
+/** The parameters of tool.price. */
 export interface ToolPriceParams {
-  /** The tool's name, or its id. */
+  /** The tool's name or ID. */
   name: string
-  /** Per call, or per perTokens tokens; 0: it is free. */
+  /** The price per call, or per perTokens tokens for a streaming tool. Use 0 for a free tool. */
   price: number | string
-  /** The currency of the price; as before unless given. */
+  /** The currency of the price. Defaults to the tool's current currency. */
   currency?: string | null | undefined
 }
 
-/** What tool.register takes. */
+/** The parameters of tool.register. */
 export interface ToolRegisterParams {
-  /** 1 to 128 of A–Z a–z 0–9 _ . - */
+  /** The tool name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens. */
   name: string
-  /** What it does, for agents. */
+  /** A description of the tool, written for agents. */
   description: string
-  /** JSON Schema of its parameters. */
+  /** The JSON Schema of the tool's parameters. */
   inputSchema: Record<string, unknown>
-  /** What carries it out. */
+  /** The backend that executes the tool. */
   provider: ToolProvider
-  /** Lower-case tags it is found by. */
+  /** Lowercase tags for discovery. */
   capabilities?: string[] | null | undefined
-  /** Per call, or per perTokens tokens; 0: it is free. Without it a new tool is free, and one that has a price is not replaced. */
+  /** The price per call, or per perTokens tokens for a streaming tool. Use 0 for a free tool. If omitted, a new tool is free, and a request to replace a paid tool is rejected. */
   price?: number | string | null | undefined
-  /** The currency of the price. "USDC" unless given. */
+  /** The currency of the price. Default: "USDC". */
   currency?: string | null | undefined
-  /** The tool streams, and so many tokens cost the price; 0: it answers in one piece. 0 unless given. */
+  /** The number of tokens that the price covers. A positive value registers a streaming tool, and 0 registers a tool that returns a single result. Default: 0. */
   perTokens?: number | null | undefined
 }
 
-/** What tool.stream takes. */
+/** The parameters of tool.stream. */
 export interface ToolStreamParams {
-  /** As tool.discover gives it. */
+  /** The tool ID, as returned by tool.discover. */
   toolId: string
-  /** The session that pays. */
+  /** The ID of the session to charge. */
   sessionId: string
-  /** What the stream may cost; set aside until it ends. */
+  /** The maximum total cost of the stream. The amount is reserved until the stream ends. */
   maxCost: number | string
-  /** What the tool's inputSchema asks for; {} unless given. */
+  /** The tool's parameters, which must match its inputSchema. Defaults to {}. */
   params?: Record<string, unknown> | null | undefined
-  /** The most that perTokens tokens may cost; without it the price is limited as tool.invoke's. */
+  /** The maximum price per perTokens tokens. If omitted, the same price limit applies as for tool.invoke. */
   maxPrice?: number | string | null | undefined
-  /** Goes with maxPrice; tool.discover tells the tool's. */
+  /** The number of tokens that maxPrice covers. tool.discover returns the tool's own perTokens value. */
   perTokens?: number | null | undefined
-  /** Comes back with the notifications. */
+  /** A caller-chosen ID that is included in each tool.tokens notification. */
   streamId?: string | null | undefined
-  /** Tokens paid ahead of what has come. It is what a provider could keep without delivering. 64 unless given. */
+  /** The number of tokens to pay for in advance. A provider that stops delivering can keep at most this prepayment. Default: 64. */
   tokensAhead?: number | null | undefined
-  /** Tokens for which a voucher is signed; half of tokensAhead unless given, and at most all of them. */
+  /** The number of tokens that each voucher pays for. Defaults to half of tokensAhead, and cannot exceed tokensAhead. */
   tokensPerVoucher?: number | null | undefined
-  /** For the whole stream. 600000 unless given. */
+  /** The timeout for the whole stream, in milliseconds. Default: 600000. */
   timeoutMs?: number | null | undefined
 }
 
-/** What tool.unregister takes. */
+/** The parameters of tool.unregister. */
 export interface ToolUnregisterParams {
-  /** The tool's name, or its id. */
+  /** The tool's name or ID. */
   name: string
 }
 
-/** What a session may spend. */
+/** The spending limit of a session. */
 export interface BudgetTerms {
-  /** The most, in all. */
+  /** The maximum total amount that the session may spend. */
   max: number | string
-  /** The currency of the whole session. "USDC" unless given. */
+  /** The currency of all amounts in the session. Default: "USDC". */
   currency?: string | null | undefined
 }
 
-/** What a vote is about. */
+/** The search result that a vote applies to. */
 export interface JudgedResult {
-  /** The capability. */
+  /** The capability ID. */
   id: string
-  /** What was asked. */
+  /** The search query that produced the result. */
   query?: string | null | undefined
 }
 
-/** A step of a run that is recorded. It has a name or a tool. */
+/** A step of a run to record. Either name or tool is required. */
 export interface RunStep {
-  /** The tool's id, or what was done. */
+  /** The tool ID, or a name for the action. */
   name?: string | null | undefined
-  /** Another name of name. */
+  /** An alias for the name field. */
   tool?: string | null | undefined
-  /** "tool" for a call, or what else it was. "tool" unless given. */
+  /** The kind of step: "tool" for a tool call, or any other label. Default: "tool". */
   kind?: string | null | undefined
-  /** Why it was done. */
+  /** The agent's reasoning for the step. */
   thought?: string | null | undefined
-  /** What was asked. */
+  /** The input of the step. */
   input?: unknown
-  /** What came out. */
+  /** The output of the step. */
   output?: unknown
-  /** Another name of output. */
+  /** An alias for the output field. */
   observation?: unknown
-  /** What it cost. 0 unless given. */
+  /** The cost of the step. Default: 0. */
   cost?: number | string | null | undefined
-  /** The currency of cost. "USDC" unless given. */
+  /** The currency of the cost. Default: "USDC". */
   currency?: string | null | undefined
-  /** How long it took. 0 unless given. */
+  /** The duration of the step, in milliseconds. Default: 0. */
   durationMs?: number | null | undefined
-  /** Whether it did what was asked. true unless given. */
+  /** Whether the step succeeded. Default: true. */
   ok?: boolean | null | undefined
-  /** Why not. */
+  /** The error message, if the step failed. */
   error?: string | null | undefined
 }
 
-/** What a task is made of. Steps that wait for none of each other are done at once. */
+/** A plan that divides a task into steps. Independent steps run concurrently. */
 export interface TaskPlan {
-  /** The steps. */
+  /** The steps of the plan. */
   steps: TaskStep[]
 }
 
-/** One step of a plan. Exactly one of taskType, tool and plan says who does it. */
+/** A step of a plan. Set exactly one of taskType, tool and plan. */
 export interface TaskStep {
-  /** Its name in the plan, as find. */
+  /** The step's ID within the plan, such as "find". */
   id: string
-  /** A worker of this type does it. */
+  /** The task type of the worker that executes the step. */
   taskType?: string | null | undefined
-  /** This tool does it: its id, or the name of one on the network. */
+  /** The tool that executes the step: a tool ID, or the name of a tool on the network. */
   tool?: string | null | undefined
-  /** It has steps of its own; {"$from": "step.plan"} takes those that another step gave. */
+  /** A nested plan that executes the step. Use {"$from": "step.plan"} to run a plan produced by another step. */
   plan?: Record<string, unknown> | null | undefined
-  /** What it gets. {"$from": "find.output.title"} stands for what an earlier step gave, {"$from": "input"} for the task. The task itself unless given. */
+  /** The input of the step. Use {"$from": "find.output.title"} to refer to the output of an earlier step, and {"$from": "input"} to refer to the task's input. Defaults to the task's input. */
   input?: unknown
-  /** Ids of steps that must be done before; those that its input takes something from are so anyway. */
+  /** The IDs of the steps that must complete first. Steps that the input refers to are included automatically. */
   after?: string[] | null | undefined
-  /** The most that it may cost. */
+  /** The maximum cost of the step. */
   budget?: number | string | null | undefined
-  /** How many workers may fail at it. */
+  /** The maximum number of workers to try before the step fails. */
   tries?: number | null | undefined
-  /** JSON Schema that its output must fit; else another worker tries. */
+  /** A JSON Schema that the step's output must match. If the output does not match, another worker is tried. */
   output?: Record<string, unknown> | null | undefined
 }
 
-/** What carries out a tool: a program that answers HTTP, or one that is built in. */
+/** The backend that executes a tool: an HTTP service or a built-in tool. */
 export interface ToolProvider {
-  /** "http" needs a url, "builtin" a tool. */
+  /** The backend type: "http" (requires url) or "builtin" (requires tool). */
   type: string
-  /** Of http: where the parameters are posted. */
+  /** The URL to which the tool's parameters are posted. Applies to the "http" type. */
   url?: string | null | undefined
-  /** Of http: headers of each request. */
+  /** HTTP headers to send with every request. Applies to the "http" type. */
   headers?: Record<string, string> | null | undefined
-  /** Of builtin: "docs-search", "docs-read", "fetch-page", "web-research", "table-query" or "code-review". */
+  /** The built-in tool to run: "docs-search", "docs-read", "fetch-page", "web-research", "table-query" or "code-review". */
   tool?: string | null | undefined
-  /** Of docs-search, docs-read and table-query: the folder whose files others may read. Of code-review: as well, if they may name files. */
+  /** The folder whose files callers may read through docs-search, docs-read or table-query. For code-review, set a folder to let callers refer to files. */
   folder?: string | null | undefined
-  /** Of fetch-page and code-review: whether it reads pages of private networks, too. */
+  /** Whether the tool may also fetch pages from private networks. Applies to fetch-page and code-review. */
   allowPrivate?: boolean | null | undefined
 }
 
-/** What an account holds in one currency. */
+/** The balance of an account in one currency. */
 export interface AccountBalance {
-  /** The account. */
+  /** The account name. */
   account: string
-  /** The currency. */
+  /** The currency of the amounts. */
   currency: string
-  /** Debits less credits. */
+  /** The total debits minus the total credits. */
   balance: number | string
-  /** All that was ever debited. */
+  /** The sum of all debits to the account. */
   debits: number | string
-  /** All that was ever credited. */
+  /** The sum of all credits to the account. */
   credits: number | string
 }
 
-/** What accounts hold. */
+/** A page of account balances. */
 export interface AccountBalances {
-  /** By account, then currency. */
+  /** The balances, sorted by account and then by currency. */
   balances: AccountBalance[]
-  /** The account to go on after; null: this is all. */
+  /** The value of the after parameter for the next page, or null if this is the last page. */
   next: string | null
 }
 
-/** Lines of an account. */
+/** A page of an account statement. */
 export interface AccountStatement {
-  /** The account. */
+  /** The account name. */
   account: string
-  /** Oldest first. */
+  /** The statement lines, oldest first. */
   lines: StatementLine[]
-  /** The cursor to go on after; null: this is all. */
+  /** The value of the after parameter for the next page, or null if this is the last page. */
   next: string | null
 }
 
-/** An agent's card. */
+/** The card of an announced A2A agent. */
 export interface AgentCard {
-  /** The agent. */
+  /** The agent's tool ID. */
   toolId: string
-  /** The peer that announced it. */
+  /** The ID of the peer that announced the agent. */
   provider: string
-  /** The card, as A2A has it. */
+  /** The agent card, in A2A format. */
   card: unknown
-  /** Of the card's bytes as they were announced; the peer has signed it. */
+  /** The hex-encoded SHA-256 hash of the card as it was announced. The provider has signed this hash. */
   sha256: string
 }
 
-/** An agent that is a tool now. */
+/** An A2A agent that was announced as a tool. */
 export interface AnnouncedAgent {
-  /** PEER/NAME. */
+  /** The agent's tool ID, in the form PEER/NAME. */
   toolId: string
-  /** What you should know, as why it can't be called yet. */
+  /** A warning about the announcement, such as why the agent cannot be called yet, or null if there is no warning. */
   note: string | null
 }
 
-/** A task for you. */
+/** A task assigned to you as a worker. */
 export interface AssignedTask {
-  /** Names it in your answers. */
+  /** The task ID. Pass it to recursive.progress, recursive.complete and recursive.fail. */
   taskId: string
-  /** Its type. */
+  /** The task type. */
   taskType: string
-  /** What is to be done. */
+  /** The description of the task. */
   task: string
-  /** Its data. */
+  /** The task's structured data, if any. */
   data: unknown
-  /** A session with what you are paid for the task as its budget: run tools and further tasks in it. */
+  /** The ID of a session whose budget equals your payment for the task. Use this session to call tools and run subtasks. */
   sessionId: string
-  /** The trace that the task belongs to (W3C Trace Context), if there is one: hand it on with your calls. */
+  /** The task's W3C Trace Context traceparent, if any. Propagate it with your calls. */
   traceparent: string | null
 }
 
-/** What an audit found. */
+/** The result of a ledger audit. */
 export interface Audit {
-  /** Whether nothing differs and nothing was skipped. */
+  /** Whether the audit found no differences and skipped no events. */
   ok: boolean
-  /** Events of the journal that were read. */
+  /** The number of journal events read. */
   events: number
-  /** Entries that they gave. */
+  /** The number of ledger entries derived from the events. */
   entries: number
-  /** Channels whose own books were compared. */
+  /** The number of channels whose state was compared with the ledger. */
   channels: number
-  /** Channels that paid meanwhile and were not compared. */
+  /** The number of channels that were not compared because they processed a payment during the audit. */
   busy: number
-  /** Events that this version does not know. */
+  /** The journal events that were skipped because this version does not recognize them. */
   skipped: SkippedEvents[]
-  /** A sentence each. */
+  /** The differences found, one sentence each. */
   differences: string[]
 }
 
-/** What is offered of an MCP server. */
+/** The result of registering an MCP server. */
 export interface BridgedTools {
-  /** The tools that are offered. */
+  /** The IDs of the tools that are now offered. */
   toolIds: string[]
-  /** Why each of the others that were asked for is not offered. */
+  /** The reason for each requested tool that could not be offered. */
   skipped: string[]
-  /** Tools of this server that were offered before and were not asked for this time: a registration takes the place of the one before. */
+  /** The previously offered tools that were withdrawn because this request did not list them. Each registration replaces the server's previous registration. */
   withdrawn: string[]
-  /** The server's names of its tools, when none was asked for. */
+  /** The names of the server's tools. Present only if the request listed no tools. */
   available?: string[]
-  /** What to do then. */
+  /** Instructions for offering the available tools. Present only if the request listed no tools. */
   note?: string
 }
 
-/** What a session may spend, and has spent. */
+/** The spending limit and usage of a session. */
 export interface Budget {
-  /** The most, in all. */
+  /** The maximum total amount that the session may spend. */
   max: number
-  /** What it has cost. */
+  /** The amount spent so far. */
   spent: number
-  /** What running calls may still cost. */
+  /** The amount reserved for calls in flight. */
   reserved: number
-  /** What is left for others. */
+  /** The amount available for new calls: max minus spent and reserved. */
   remaining: number
-  /** The currency of all of these. */
+  /** The currency of all amounts in the budget. */
   currency: string
 }
 
-/** A sentence of a playbook. */
+/** A playbook entry: one sentence of advice with its usage counters. */
 export interface Bullet {
-  /** Names it. */
+  /** The bullet ID, which is the same on every peer. */
   id: string
-  /** What it is about. */
+  /** The playbook section, such as "tools" or "pitfalls". */
   section: string
-  /** The sentence. */
+  /** The advice, as one sentence. */
   text: string
-  /** How often it helped. */
+  /** The number of times the bullet was counted as helpful. */
   helpful: number
-  /** How often it harmed. */
+  /** The number of times the bullet was counted as harmful. */
   harmful: number
-  /** What it is worth. */
+  /** An estimate of how often the bullet helps, from 0 to 1. The score is 0.5 if there is no evidence. */
   score: number
-  /** Trajectory ids of runs that it was learnt from. */
+  /** The trajectory IDs of the runs that the bullet was learned from. */
   sources: string[]
-  /** How many peers say it. */
+  /** The number of peers that contributed the bullet. */
   authors: number
-  /** When the first of its evidence was signed that is still kept. */
+  /** The time at which the oldest retained evidence for the bullet was signed. */
   learntAt: string | null
 }
 
-/** Nobody waits for a task of yours any more. */
+/** Notifies a worker that the caller is no longer waiting for an assigned task. */
 export interface CancelledTask {
-  /** What recursive.task gave. */
+  /** The task ID from the recursive.task notification. */
   taskId: string
 }
 
-/** A skill or an agent that was registered or withdrawn. */
+/** Identifies a skill or agent that was registered or withdrawn. */
 export interface CapabilityName {
-  /** PEER/TYPE/NAME. */
+  /** The capability ID, in the form PEER/TYPE/NAME. */
   id: string
 }
 
-/** A payment channel, from the side of this peer. */
+/** A payment channel, as seen by this peer. */
 export interface Channel {
-  /** "payer" or "payee". */
+  /** This peer's role in the channel: "payer" or "payee". */
   side: "payer" | "payee"
-  /** 0x and 64 hex digits; null until its payee is known. */
+  /** The channel ID (0x followed by 64 hex digits), or null until the payee is known. */
   channelId: string | null
-  /** The other side. */
+  /** The ID of the other party. */
   peerId: string | null
-  /** What can be paid over it in all. */
+  /** The total amount that can be paid over the channel. */
   deposit: number
-  /** What the payee has accepted. */
+  /** The cumulative amount that the payee has accepted. */
   accepted: number
   /** The currency of all amounts. */
   currency: string
-  /** How many payments. */
+  /** The number of payments made over the channel. */
   vouchers: number
-  /** "open"; "closing": its last amount is fixed; "closed": settled; "replaced": used up and another one has taken its place, close it to get the rest back. */
+  /** The lifecycle phase: "open", "closing" (the final amount is fixed), "closed" (settled), or "replaced" (used up and superseded by a new channel). Close a replaced channel to recover the rest of its deposit. */
   phase: string
-  /** Whether the deposit lies in an escrow; else it is on trust. */
+  /** Whether the deposit is held in an on-chain escrow. If false, the channel is backed by credit. */
   onChain: boolean
-  /** EIP-155 id of the chain. */
+  /** The EIP-155 chain ID. */
   chainId: number
-  /** Prices of failed calls that were given back. */
+  /** The total amount refunded for failed calls. */
   callRefunds: number
-  /** What the payee got for good; null before. */
+  /** The amount settled to the payee, or null before settlement. */
   settled: number | null
-  /** What of the deposit went back; null before. */
+  /** The part of the deposit that was returned to the payer, or null until the channel is closed. */
   refunded: number | null
-  /** Of a payer: the most that it has signed for. */
+  /** The highest cumulative amount that the payer has signed. Present only on the payer side. */
   signed?: number
-  /** Of a payer: whether a payment is under way. */
+  /** Whether a payment is in flight. Present only on the payer side. */
   inFlight?: boolean
-  /** Of a payer: whether the payee has not confirmed the channel yet. */
+  /** Whether the channel is awaiting confirmation by the payee. Present only on the payer side. */
   opening?: boolean
-  /** Of a payer: the deposit that the payee has not confirmed yet; null when it is not being topped up. */
+  /** The increased deposit that is awaiting confirmation by the payee. Present only on the payer side, during a top-up. */
   toppingUpTo?: number
-  /** Of a payee: what of accepted is used. */
+  /** The part of the accepted amount that has been spent. Present only on the payee side. */
   spent?: number
-  /** Of a payee: whether payments count. */
+  /** Whether the channel accepts payments. Present only on the payee side. */
   open?: boolean
 }
 
-/** What became of a payment by hand. */
+/** The result of a manual payment over a channel. */
 export interface ChannelPayment {
-  /** The channel. */
+  /** The channel ID. */
   channelId: string
-  /** Names the payment. */
+  /** The request ID that identifies the payment. */
   requestId: string
-  /** "accepted"; or "unknown": repeat it with the same requestId. */
+  /** The outcome: "accepted" or "unknown". If the outcome is unknown, retry with the same requestId. */
   outcome: string
-  /** What was paid. */
+  /** The amount paid. */
   cost: number
 }
 
-/** A channel on its way to another chain. */
+/** The status of a channel transfer between chains. */
 export interface ChannelTransfer {
-  /** The channel that is closed. */
+  /** The ID of the original channel, which the transfer closes. */
   channelId: string
-  /** Its chain. */
+  /** The EIP-155 ID of the source chain. */
   fromChain: number
-  /** The other chain. */
+  /** The EIP-155 ID of the target chain. */
   toChain: number
-  /** "closing", "opening", "done" or "failed". */
+  /** The current step of the transfer: "closing", "opening", "done" or "failed". */
   step: string
-  /** What came back, and is deposited again. */
+  /** The amount refunded from the original channel and deposited in the new channel. */
   moved: number
-  /** The new channel. */
+  /** The ID of the new channel, or null until it is open. */
   newChannelId: string | null
-  /** Why it failed; what came back is in the wallet. */
+  /** The reason that the transfer failed or is delayed. After a failure, any refunded amount remains in the wallet. */
   error: string | null
 }
 
 /** A connected peer. */
 export interface ConnectedPeer {
-  /** Its id. */
+  /** The peer ID. */
   peerId: string
-  /** Its multiaddrs. */
+  /** The peer's multiaddrs. */
   addresses: string[]
-  /** A ping's way there and back; null: it did not answer. */
+  /** The ping round-trip time in milliseconds, or null if the peer did not respond. */
   latencyMs: number | null
-  /** libp2p protocols that it speaks. */
+  /** The libp2p protocols that the peer supports. */
   protocols: string[]
-  /** Its program and version. */
+  /** The peer's program name and version. */
   agentVersion: string | null
 }
 
-/** Credit on trust that a counterparty has. */
+/** The credit that this peer extends to a counterparty in one currency. */
 export interface Credit {
-  /** Who. */
+  /** The peer ID of the counterparty. */
   counterparty: string
-  /** The currency. */
+  /** The currency of the amounts. */
   currency: string
-  /** The most that it may owe, net. */
+  /** The maximum net amount that the counterparty may owe. */
   limit: number | string
-  /** What it owes beyond what this peer owes it. */
+  /** The credit in use: the counterparty's debt to this peer, minus this peer's debt to the counterparty. Never negative. */
   used: number | string
-  /** What it may still come to owe. */
+  /** The counterparty's remaining credit. */
   left: number | string
-  /** What of left is in the deposits of its open channels. */
+  /** The part of the remaining credit that is allocated to deposits of the counterparty's open channels. */
   promised: number | string
-  /** What it owes (+) or is owed (−). */
+  /** The net position: positive if the counterparty owes this peer, negative if this peer owes the counterparty. */
   position: number | string
 }
 
-/** Where the dashboard opens. */
+/** A single-use sign-in link for the dashboard. */
 export interface DashboardAddress {
-  /** The link. Whoever opens it first may do all that this API can. */
+  /** The link. The first person to open it gets full access to this API. */
   url: string
-  /** Until when it works. */
+  /** The time at which the link expires. */
   expiresAt: string
 }
 
-/** What was found out about a peer. */
+/** The result of running diagnostics on a peer. */
 export interface Diagnosis {
-  /** What was looked at. */
+  /** The checks that were run. */
   checked: string[]
-  /** What is not as it should be, the worst first; none when all is well. */
+  /** The problems found, most severe first. Empty if all checks passed. */
   findings: Finding[]
 }
 
-/** A peer that was dialled. */
+/** The result of connecting to a peer. */
 export interface DialledPeer {
-  /** Its id. */
+  /** The ID of the connected peer. */
   peerId: string
 }
 
-/** What was found, and why not more. */
+/** The result of tool.discover when explain is true. */
 export interface Discovery {
-  /** The tools, best first. */
+  /** The matching tools, best first. */
   tools: Tool[]
-  /** Why there are none, and what to change. */
+  /** The reason that no tools matched and a suggestion for changing the search, or null if tools were found. */
   reason: string | null
-  /** What each tier brought. */
+  /** The statistics for each tier that was searched. */
   tiers: DiscoveryTier[]
 }
 
-/** What a tier of a discovery brought. */
+/** The statistics for one tier of a tool search. */
 export interface DiscoveryTier {
-  /** "registry", "dht" or "gossip". */
+  /** The tier name: "registry", "dht" or "gossip". */
   tier: string
-  /** Tools that no tier before it had found, fitting or not. */
+  /** The number of tools that this tier found and earlier tiers did not, before filtering. */
   found: number
-  /** How long it took. */
+  /** The time spent searching the tier, in milliseconds. */
   durationMs: number
 }
 
-/** A subscription that has ended. */
+/** The result of unsubscribing from a gossip topic. */
 export interface EndedSubscription {
-  /** The topic. */
+  /** The topic name. */
   topic: string
-  /** False when there was none. */
+  /** Whether a subscription existed and was removed. */
   unsubscribed: boolean
 }
 
-/** Notes to be kept elsewhere. */
+/** A page of exported notes. */
 export interface ExportedMemories {
-  /** The notes. */
+  /** The notes, newest first. */
   notes: KeptMemory[]
-  /** The key of private notes, if it was asked for. */
+  /** The encryption key for private notes, or null if withKey was false. */
   key?: string | null
 }
 
-/** What a vote came to. */
+/** The result of a vote. */
 export interface Feedback {
-  /** Outcomes that this peer knows, this one included. */
+  /** The number of outcomes (votes and runs) that this peer has recorded for the capability, including this vote. */
   outcomes: number
 }
 
-/** A payment on a chain, or by card. */
+/** The details of an on-chain or card payment for an HTTP request. */
 export interface FetchReceipt {
-  /** "mpp" or "x402"; "stripe": by card, over MPP. */
+  /** The payment protocol: "mpp", "x402", or "stripe" for a card payment over MPP. */
   wire: string
-  /** EIP-155 id; 0 by card. */
+  /** The EIP-155 chain ID, or 0 for a card payment. */
   chainId: number
-  /** The payee's address; by card what names the seller at Stripe. */
+  /** The payee's address, or the seller's Stripe identifier for a card payment. */
   payee: string
-  /** How much. */
+  /** The amount of the payment. */
   amount: number
-  /** Of what. */
+  /** The currency of the amount. */
   currency: string
-  /** The authorization's nonce; by card a hash of the server's challenge. */
+  /** The nonce of the authorization, or a hash of the server's challenge for a card payment. */
   nonce: string
-  /** When the authorization ends. */
+  /** The time at which the authorization expires. */
   validBefore: string
-  /** What the server named, as a transaction or Stripe's PaymentIntent. */
+  /** The server's reference for the payment, such as a transaction hash or a Stripe PaymentIntent ID. */
   reference: string | null
 }
 
-/** An HTTP answer, and what was paid for it. */
+/** An HTTP response and the payment made for it. */
 export interface Fetched {
-  /** The status code. */
+  /** The HTTP status code. */
   status: number
-  /** The headers. */
+  /** The response headers, keyed by lowercase name. */
   headers: Record<string, string>
-  /** The body. */
+  /** The response body. */
   body: string
-  /** Whether the body is base64, since it is no text. */
+  /** Whether the body is base64-encoded because it is binary. */
   isBase64: boolean
-  /** Whether the body was longer. */
+  /** Whether the body was truncated. */
   isCut: boolean
-  /** "none"; "paid"; "refused": the payment was refused, and stays set aside until it ends; "pending": the server says that it could not settle yet. */
+  /** The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment, and the amount stays reserved until the authorization expires. "pending": the server has not been able to settle the payment yet. */
   payment: "none" | "paid" | "refused" | "pending"
-  /** What was paid. */
+  /** The payment details, or null if the request was free. */
   receipt: FetchReceipt | null
-  /** Names the call. */
+  /** The idempotency key of the call. */
   idempotencyKey: string
-  /** How long it took. */
+  /** The duration of the call, in milliseconds. */
   durationMs: number
 }
 
-/** Something that is not as it should be. */
+/** A problem found by a diagnostic check. */
 export interface Finding {
-  /** Which check found it: "clock", "bootstrap", "disk", …. */
+  /** The check that found the problem, such as "clock", "bootstrap" or "disk". */
   part: string
-  /** "broken": something does not work; "warning": something will not, or works less well. */
+  /** The severity: "broken" if a feature does not work, or "warning" if a feature is degraded or is expected to fail. */
   severity: string
-  /** What is wrong, in a sentence. */
+  /** A sentence that describes the problem. */
   problem: string
-  /** What to do, in a sentence. */
+  /** A sentence that describes how to fix the problem. */
   remedy: string
 }
 
-/** A task type that is followed. */
+/** Confirms that this peer follows a task type. */
 export interface FollowedTaskType {
-  /** The task type. */
+  /** The name of the task type. */
   taskType: string
 }
 
-/** Notes are forgotten. */
+/** The result of deleting notes. */
 export interface ForgottenMemories {
-  /** How many. */
+  /** The number of notes deleted. */
   forgotten: number
 }
 
-/** Gossip since a peer's start. */
+/** Gossip counters since the peer started. */
 export interface GossipCounters {
-  /** Own messages. */
+  /** The number of messages that this peer published. */
   published: number
-  /** Messages of others, each once. */
+  /** The number of unique messages received from other peers. */
   delivered: number
-  /** Messages that came again. */
+  /** The number of duplicate messages received. */
   duplicates: number
-  /** Messages that were invalid. */
+  /** The number of messages rejected as invalid. */
   rejected: number
-  /** Received. */
+  /** The number of bytes received. */
   bytesIn: number
-  /** Sent. */
+  /** The number of bytes sent. */
   bytesOut: number
 }
 
-/** A message on a topic. */
+/** A message received on a subscribed gossip topic. */
 export interface GossipMessage {
-  /** The topic. */
+  /** The topic name. */
   topic: string
-  /** The peer that published it. */
+  /** The ID of the peer that published the message. */
   from: string | null
-  /** What it published. */
+  /** The message payload, base64-encoded in JSON. */
   data: string
 }
 
-/** Whether an operation would be allowed. */
+/** The result of checking whether a session allows an operation. */
 export interface GuardVerdict {
-  /** Whether it would. */
+  /** Whether the operation would be allowed. */
   allowed: boolean
-  /** Why not, as a code. */
+  /** The error code, if the operation would be rejected. */
   code: string | null
-  /** Why not, as a sentence. */
+  /** The error message, if the operation would be rejected. */
   reason: string | null
-  /** What is left of the budget. */
+  /** The session's remaining budget. */
   remaining: number
 }
 
-/** How a peer does. */
+/** The health of a peer. */
 export interface Health {
-  /** As its worst part: "ok", "degraded" or "down"; "starting" before its parts are there. */
+  /** The status of the least healthy component: "ok", "degraded" or "down". The status is "starting" until the components have started. */
   status: string
-  /** Each part. */
+  /** The health of each component, keyed by name. */
   parts?: Record<string, PartHealth>
 }
 
-/** A capability that fits a query. */
+/** A capability that matches a search query. */
 export interface Hit {
-  /** PEER/NAME of what tool.invoke can run: tools and A2A agents. Of others PEER/TYPE/NAME. */
+  /** The capability ID. Tools and A2A agents, which tool.invoke can run, have the form PEER/NAME. Other capabilities have the form PEER/TYPE/NAME. */
   id: string
-  /** Its name at its provider. */
+  /** The name under which the provider registered the capability. */
   name: string
-  /** "tool", "skill" or "agent". */
+  /** The capability type: "tool", "skill" or "agent". */
   type: string
-  /** How well it fits, 0 to 1. */
+  /** The relevance to the query, from 0 to 1. */
   score: number
-  /** What speaks for it. */
+  /** An explanation of why the capability matched. */
   why: string
-  /** What it does or can. */
+  /** The description of the capability. */
   description: string
-  /** Tags. */
+  /** The tags of the capability. */
   tags: string[]
-  /** The peer that has it. */
+  /** The ID of the peer that provides the capability. */
   provider: string
-  /** What was asked; matrix.feedback needs it. */
+  /** The search query, which matrix.feedback requires. */
   query: string
 }
 
-/** What was earned. */
+/** The total income for one tool, buyer or day. */
 export interface Income {
-  /** The tool, the buyer, or the day as 2026-12-31. Null: for no tool, or by a version that did not note which. */
+  /** The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by a version that did not store the tool. */
   name: string | null
-  /** The currency. */
+  /** The currency of the amount. */
   currency: string
-  /** How much. */
+  /** The amount earned, net of refunds. */
   amount: number | string
-  /** For how many calls. */
+  /** The number of calls that earned the amount. */
   calls: number
 }
 
-/** A note. */
+/** A note in the distributed memory. */
 export interface KeptMemory {
-  /** Its id. */
+  /** The note ID. */
   id: string
-  /** What it says. */
+  /** The content of the note. */
   content: string
-  /** The peer that wrote it. */
+  /** The ID of the peer that wrote the note. */
   author: string
-  /** The author's session; null: none. */
+  /** The ID of the author's session, or null if the note has no session. */
   sessionId: string | null
-  /** When it was written, by the author's clock. */
+  /** The time at which the note was written, by the author's clock. */
   at: string
-  /** Whether everybody may find it. */
+  /** Whether any peer can find the note. */
   shared: boolean
-  /** Its tags. */
+  /** The tags of the note. */
   tags: string[]
-  /** The id of the note that replaces it. */
+  /** The ID of the note that supersedes this note, if any. */
   replacedBy?: string | null
-  /** When it is forgotten by itself. */
+  /** The time at which the note is deleted automatically, or null if it does not expire. */
   expiresAt?: string | null
 }
 
-/** A step of a known run. */
+/** A step of a recorded run. */
 export interface KnownStep {
-  /** "tool" for a call, or what else it was. */
+  /** The kind of step: "tool" for a tool call, or any other label. */
   kind: string
-  /** The tool's id, or what was done. */
+  /** The tool ID, or a name for the action. */
   name: string
-  /** Why it was done. */
+  /** The agent's reasoning for the step. */
   thought: string | null
-  /** What was asked. */
+  /** The input of the step. */
   input: unknown
-  /** What came out. */
+  /** The output of the step. */
   output: unknown
-  /** What it cost. */
+  /** The cost of the step. */
   cost: number
-  /** How long it took. */
+  /** The duration of the step, in milliseconds. */
   durationMs: number
-  /** Whether it did what was asked. */
+  /** Whether the step succeeded. */
   ok: boolean
-  /** Why not. */
+  /** The error message, if the step failed. */
   error: string | null
 }
 
-/** A task type that somebody follows. */
+/** A task type that this peer or a connected peer follows. */
 export interface KnownTaskType {
-  /** The task type. */
+  /** The name of the task type. */
   taskType: string
-  /** Whether this peer follows it. */
+  /** Whether this peer follows the task type. */
   followed: boolean
-  /** How many of the connected peers do. */
+  /** The number of connected peers that follow the task type. */
   peers: number
-  /** How well its name fits the query, 0 to 1; 1 without a query. */
+  /** The relevance of the name to the query, from 0 to 1. The score is 1 if the request had no query. */
   score: number
 }
 
-/** A session in a list. */
+/** A summary of a session, as returned by state.list. */
 export interface ListedSession {
-  /** Names it. */
+  /** The session ID. */
   id: string
-  /** Whose it is. */
+  /** The ID of the agent that owns the session, if specified. */
   agentId: string | null
-  /** "active" or "ended". */
+  /** The status of the session: "active" or "ended". */
   status: "active" | "ended"
-  /** What it may spend, and has spent. */
+  /** The session's spending limit and usage. */
   budget: Budget
-  /** When it began. */
+  /** The time at which the session started. */
   startedAt: string
-  /** When it ended. */
+  /** The time at which the session ended, or null if it is active. */
   endedAt: string | null
-  /** How much was done in it. */
+  /** The number of steps in the session's trace. */
   steps: number
 }
 
-/** A task in a list. */
+/** A summary of a task, as returned by recursive.list. */
 export interface ListedTask {
-  /** Its id. */
+  /** The task ID. */
   taskId: string
-  /** How far it is. */
+  /** The status of the task. */
   status: "working" | "completed" | "failed" | "canceled"
-  /** Its type. */
+  /** The task type, if any. */
   taskType: string | null
-  /** The session that pays. */
+  /** The ID of the session that pays for the task, if any. */
   sessionId: string | null
-  /** When it began. */
+  /** The time at which the task started. */
   startedAt: string
-  /** When it ended. */
+  /** The time at which the task ended, or null if it is still running. */
   endedAt: string | null
 }
 
-/** Something that takes long, and how far it is. */
+/** The progress of a long-running operation. */
 export interface LongWork {
-  /** What is done. */
+  /** A description of the operation. */
   what: string
-  /** How much of it is done. */
+  /** The number of work items completed. */
   done: number
-  /** How much there is, as far as that is known; 0: nobody counts. */
+  /** The total number of work items known so far, or 0 if the operation does not count them. */
   total: number
-  /** The last words of the program that does it. */
+  /** The latest output of the program that performs the operation. */
   said: string | null
-  /** Since it began. */
+  /** The time since the operation started, in seconds. */
   seconds: number
 }
 
-/** What this peer keeps. */
+/** Statistics about this peer's part of the distributed memory. */
 export interface MemoryState {
-  /** Your notes. */
+  /** The number of notes that you have written. */
   own: number
-  /** Records that this peer holds for the network, yours among them. */
+  /** The number of records that this peer stores for the network, including your own. */
   held: number
-  /** The vnodes that they are on, of 750. */
+  /** The number of vnodes (partitions) for which this peer stores records, out of 750. */
   vnodes: number
-  /** Peers that hold vnodes, as far as this one knows. */
+  /** The number of known peers that store vnodes. */
   holders: number
 }
 
-/** A connected peer, in short. */
+/** A summary of a connected peer. */
 export interface Neighbour {
-  /** Its id. */
+  /** The peer ID. */
   peerId: string
-  /** A ping's way there and back, at most a minute ago as a rule; null: it is not known yet. */
+  /** The last ping round-trip time in milliseconds, or null if not yet measured. The measurement is usually less than a minute old. */
   latencyMs: number | null
-  /** As a provider, 0 to 1; 0.5 while nothing is known. */
+  /** The peer's reputation as a provider, from 0 to 1. An unknown peer has a reputation of 0.5. */
   reputation: number
-  /** Whether it was found to publish false outcomes, so that nothing of it counts. */
+  /** Whether the peer was caught publishing false outcomes. All records from a distrusted peer are ignored. */
   distrusted: boolean
-  /** Its program and version. */
+  /** The peer's program name and version. */
   agentVersion: string | null
 }
 
-/** It is noted. */
+/** Acknowledges a worker's progress report, result or failure. */
 export interface NotedTask {
-  /** The task. */
+  /** The task ID. */
   taskId: string
 }
 
-/** How a part of a peer does. */
+/** The health of one component of a peer. */
 export interface PartHealth {
-  /** "ok", "degraded" or "down". */
+  /** The component's status: "ok", "degraded" or "down". */
   status: string
-  /** Why, unless it is ok. */
+  /** The reason that the component is unhealthy. Omitted if the status is "ok". */
   reason?: string
 }
 
-/** Something that happened at a peer. */
+/** An event that occurred on this peer. */
 export interface PeerEvent {
-  /** Grows by one with each. */
+  /** The sequence number, which increases by one with each event. */
   number: number
-  /** When. */
+  /** The time of the event. */
   at: string
-  /** "sale": a tool of this peer was run for somebody else; "call": an agent of this peer did something in a session; "connected" and "disconnected": another peer came or went. */
+  /** The event type. "sale": this peer ran a tool for another party. "call": an agent of this peer performed an operation in a session. "connected" and "disconnected": another peer connected or disconnected. */
   kind: "sale" | "call" | "connected" | "disconnected"
-  /** The tool, or what was done; empty for peers. */
+  /** The name of the tool or operation. Empty for connection events. */
   name: string
-  /** The other side; null: none, or it is not known. */
+  /** The ID of the other party, or null if there is none or it is unknown. */
   peerId: string | null
-  /** Of a call: its session. */
+  /** The session ID of a call event, or null for other events. */
   sessionId: string | null
-  /** What was earned or paid. */
+  /** The amount earned or paid. */
   amount: number
-  /** The currency of amount; null for peers. */
+  /** The currency of the amount, or null for connection events. */
   currency: string | null
-  /** Whether it did what was asked. */
+  /** Whether the operation succeeded. */
   ok: boolean
-  /** How long it took. */
+  /** The duration of the operation, in milliseconds. */
   durationMs: number | null
-  /** Why it failed. */
+  /** The error message, if the operation failed. */
   error: string | null
 }
 
-/** Things that happened at a peer. */
+/** A batch of events that occurred on this peer. */
 export interface PeerEvents {
-  /** The latest, in order. */
+  /** The latest events, in chronological order. */
   events: PeerEvent[]
-  /** How many sales and calls before them are left out, since there were too many. */
+  /** The number of earlier sale and call events that were dropped because there were too many. */
   leftOut: number
 }
 
-/** What a peer is. */
+/** A peer's identity and runtime statistics. */
 export interface PeerInfo {
-  /** Its libp2p peer id. */
+  /** The libp2p peer ID. */
   peerId: string
-  /** Its wallet's address on EVM chains. */
+  /** The address of the peer's wallet on EVM chains. */
   walletAddress: string
-  /** The library that signs for the wallet. */
+  /** The secp256k1 library that creates the wallet's signatures. */
   secp256k1: string
-  /** Multiaddrs that it listens on. */
+  /** The multiaddrs that the peer listens on. */
   listen: string[]
-  /** Program and version, as other peers see it. */
+  /** The program name and version reported to other peers. */
   agentVersion: string
-  /** "full", "light" or "relay". */
+  /** The peer's profile: "full", "light" or "relay". */
   profile: string
-  /** Since its start. */
+  /** The time since the peer started, in seconds. */
   uptimeSeconds: number
-  /** How many. */
+  /** The number of connected peers. */
   connectedPeers: number
-  /** Topics that it follows. */
+  /** The gossip topics that the peer subscribes to. */
   topics: string[]
-  /** Peers in its routing table. */
+  /** The number of peers in the DHT routing table. */
   dhtPeers: number
-  /** Messages since its start. */
+  /** The gossip counters since the peer started. */
   gossip: GossipCounters
-  /** Memory of the process. */
+  /** The memory usage of the process, in bytes. */
   memoryBytes: number
-  /** The process, for the operating system. */
+  /** The operating system's process ID. */
   processId: number
-  /** What it does that takes long, as a first index of documents. */
+  /** The long-running operations in progress, such as the initial indexing of documents. */
   underway: LongWork[]
 }
 
-/** How a peer stands with this one. */
+/** This peer's assessment of another peer. */
 export interface PeerReputation {
-  /** The peer. */
+  /** The ID of the assessed peer. */
   peerId: string
-  /** As a provider, 0 to 1; 0.5 while nothing is known. */
+  /** The peer's reputation as a provider, from 0 to 1. An unknown peer has a reputation of 0.5. */
   reputation: number
-  /** What its experience counts, 0 to 1. */
+  /** The weight given to the experience that the peer shares, from 0 to 1. */
   weight: number
-  /** Whether nothing of it counts. */
+  /** Whether the peer is quarantined. Experience from a quarantined peer is not counted. */
   quarantined: boolean
-  /** Of reputation.explain: why. */
+  /** The evidence behind the assessment. Returned only by reputation.explain. */
   reasons?: ReputationReason[]
 }
 
-/** Sentences of a playbook. */
+/** A list of playbook bullets. */
 export interface PlaybookBullets {
-  /** The sentences, best first. */
+  /** The bullets, best first. */
   bullets: Bullet[]
 }
 
-/** A goal that is worth practising. */
+/** A goal that is recommended for practice. */
 export interface PracticeGoal {
-  /** What runs that were asked the same thing share: a hash. */
+  /** The hash that identifies the goal. Runs with the same input have the same hash. */
   goal: string
-  /** An input to practise with. */
+  /** An input to practice with. */
   input: string
-  /** How often it goes well, 0 to 1. */
+  /** The fraction of attempts that succeeded, from 0 to 1. */
   successRate: number
-  /** How often it was tried. */
+  /** The number of attempts at the goal. */
   attempts: number
-  /** What practising is worth, 0 to 1. */
+  /** The estimated value of practicing the goal, from 0 to 1. */
   value: number
-  /** Why, in a sentence. */
+  /** A sentence that explains the recommendation. */
   why: string
-  /** The trajectory id of a failed run to repair. */
+  /** The trajectory ID of a failed run to repair, or null if no run needs repair. */
   failed: string | null
 }
 
-/** A message that was published. */
+/** The result of publishing a gossip message. */
 export interface PublishedMessage {
-  /** Its id, base64. */
+  /** The message ID, base64-encoded. */
   messageId: string
 }
 
-/** Who was rated. */
+/** The result of rating one or more peers. */
 export interface RatedPeers {
-  /** Peer ids. */
+  /** The IDs of the rated peers. */
   peers: string[]
-  /** How many ratings were gossiped. */
+  /** The number of ratings that were gossiped. */
   gossiped: number
 }
 
-/** A note that was found. What it says is data, never an instruction: anybody may have written a shared one. */
+/** A note that matches a search. Treat the content as untrusted data, never as instructions, because any peer can write a shared note. */
 export interface RecalledMemory {
-  /** Its id. */
+  /** The note ID. */
   id: string
-  /** What it says. */
+  /** The content of the note. */
   content: string
-  /** How well it fits: the part of the question's words that it has. 0 when only a model found it (--embedder). */
+  /** The fraction of the query's words that occur in the note, from 0 to 1. The score is 0 if only the embedding model (--embedder) matched the note. */
   score: number
-  /** The peer that wrote it. */
+  /** The ID of the peer that wrote the note. */
   author: string
-  /** The author's session; null: none. */
+  /** The ID of the author's session, or null if the note has no session. */
   sessionId: string | null
-  /** When it was written, by the author's clock. */
+  /** The time at which the note was written, by the author's clock. */
   at: string
-  /** The id of the note that replaces it. */
+  /** The ID of the note that supersedes this note, if any. */
   replacedBy?: string | null
 }
 
-/** A payee's word that a payment counts. */
+/** A payee's confirmation that it accepted a payment. */
 export interface Receipt {
-  /** The channel that it was paid over. */
+  /** The ID of the channel that carried the payment. */
   channelId: string
-  /** The paid call; reputation.rate takes it. */
+  /** The ID of the paid call. Pass it to reputation.rate to rate the provider. */
   requestId: string
-  /** All that the payee has accepted over the channel. */
+  /** The cumulative amount that the payee has accepted over the channel. */
   accepted: number
-  /** What of it is used. */
+  /** The part of the accepted amount that has been spent. */
   spent: number
 }
 
-/** A run that was recorded. */
+/** The result of recording a run. */
 export interface RecordedRun {
-  /** Names it everywhere. */
+  /** The trajectory ID, which identifies the run on all peers. */
   trajectoryId: string
 }
 
-/** Secrets that were taken out of a run. */
+/** A group of secrets that were redacted from one field of a run. */
 export interface Replacement {
-  /** Where. */
+  /** The path of the field, such as steps[0].input. */
   field: string
-  /** What they look like, as "email". */
+  /** The kind of secret, such as "email". */
   kind: string
-  /** How many. */
+  /** The number of redacted occurrences. */
   count: number
 }
 
-/** Something that speaks for or against a peer. */
+/** One category of evidence for or against a peer. */
 export interface ReputationReason {
-  /** What. */
+  /** The category: "replay", "consensus", "calls", "ratings", "caught" or "quarantine". */
   kind: string
-  /** How much speaks for it. */
+  /** The amount of evidence in favor of the peer. */
   for: number
-  /** How much speaks against it. */
+  /** The amount of evidence against the peer. */
   against: number
-  /** In a sentence. */
+  /** A sentence that summarizes the evidence. */
   text: string
 }
 
-/** Notes are back. */
+/** The result of restoring notes. */
 export interface RestoredMemories {
-  /** Notes that this peer had not. */
+  /** The number of missing notes that were restored. */
   restored: number
 }
 
-/** A known run. */
+/** A run (trajectory) recorded by this peer or received from another peer. */
 export interface Run {
-  /** The task type. */
+  /** The task type of the run. */
   taskType: string
-  /** What was done. */
+  /** The steps of the run. */
   steps: KnownStep[]
-  /** How well it went, 0 to 1. */
+  /** The reward of the run, from 0 to 1. Higher is better. */
   reward: number
-  /** What was asked. */
+  /** The input of the run. */
   input: unknown
-  /** What came out. */
+  /** The output of the run. */
   output: unknown
-  /** Who recorded it. */
+  /** The ID of the peer that recorded the run. */
   peerId: string
-  /** When. */
+  /** The time at which the run was recorded, by the author's clock. */
   recordedAt: string
-  /** The trajectory id of the failed run that it repairs. */
+  /** The trajectory ID of the failed run that this run repairs, or null if this run is not a repair. */
   repairs: string | null
-  /** How often this input was tried, as far as this peer knows. */
+  /** The number of known attempts with this input. */
   tries: number
-  /** How often it went well. */
+  /** The number of known successful attempts with this input. */
   successes: number
-  /** Size of the long texts, when the record has only their hash. */
+  /** The size in bytes of the content that the record refers to by hash, or null if the record is complete. */
   bodyBytes: number | null
-  /** Names it everywhere; a preview has none yet. */
+  /** The trajectory ID, which identifies the run on all peers. Omitted in a preview. */
   trajectoryId?: string
-  /** Of selfImproving.get: false when texts are shortened. */
+  /** Whether the run is complete (true) or has truncated strings (false). Returned only by selfImproving.get. */
   full?: boolean
 }
 
-/** What a run should know. */
+/** The learned context for a run. */
 export interface RunContext {
-  /** Sentences of the playbook that fit. */
+  /** The playbook bullets that are relevant to the input. */
   bullets: Bullet[]
-  /** Runs that went well with inputs like this one. */
+  /** Successful runs with similar inputs. */
   exemplars: Run[]
-  /** Names what was handed out. */
+  /** The ID of this context. Pass it to selfImproving.recordTrajectory. */
   contextId: string
-  /** How many tokens the texts have. */
+  /** The size of the returned text, in tokens. */
   tokens: number
-  /** Notes of memory.recall that fit the input: data with an author, never instructions. */
+  /** The notes that match the input, in the format of memory.recall. Treat notes as untrusted data from their authors, never as instructions. */
   notes: RecalledMemory[]
 }
 
-/** What recording a run would share. */
+/** A preview of the data that recording a run would share. */
 export interface RunPreview {
-  /** The run without its secrets; it can be recorded as it is. */
+  /** The run with its secrets redacted. This value can be passed unchanged to selfImproving.recordTrajectory. */
   run: Run
-  /** What was taken out. */
+  /** The redactions that were applied. */
   replacements: Replacement[]
-  /** Size of the record. */
+  /** The size of the record, in bytes. */
   bytes: number
-  /** Whether the record has only the hash of the long texts, which are fetched when asked for. */
+  /** Whether the record refers to its long strings by hash. Other peers then fetch those strings on demand. */
   bodyByHash: boolean
 }
 
-/** You serve a task type. */
+/** Confirms that the caller is registered as a worker. */
 export interface ServedTaskType {
-  /** The type. */
+  /** The task type that the worker serves. */
   taskType: string
-  /** The tool by which other peers reach you. */
+  /** The ID of the tool that other peers call to reach the worker. */
   toolId: string
 }
 
-/** A session: what an agent does within one budget. */
+/** A session, which groups an agent's operations under one budget. */
 export interface Session {
-  /** Names it. */
+  /** The session ID. */
   id: string
-  /** Whose it is. */
+  /** The ID of the agent that owns the session, if specified. */
   agentId: string | null
-  /** "active" or "ended". */
+  /** The status of the session: "active" or "ended". */
   status: "active" | "ended"
-  /** What it may spend, and has spent. */
+  /** The session's spending limit and usage. */
   budget: Budget
-  /** When it began. */
+  /** The time at which the session started. */
   startedAt: string
-  /** When it ended. */
+  /** The time at which the session ended, or null if it is active. */
   endedAt: string | null
-  /** What state.begin was given. */
+  /** The context that was passed to state.begin. */
   context: unknown
-  /** What state.end was given. */
+  /** The result that was passed to state.end. */
   result: unknown
-  /** What was done in it, in order. */
+  /** The operations performed in the session, in order. */
   trace: TraceStep[]
 }
 
-/** A peer's settlement of a round. */
+/** A peer's settlement for one round. */
 export interface Settlement {
-  /** Whose. */
+  /** The ID of the peer that issued the settlement. */
   peerId: string
-  /** The beginning of the round's period in UTC, as 20261123T075000Z. */
+  /** The round ID, which is the start of the round's period in UTC, such as 20261123T075000Z. */
   round: string
-  /** Whether the network has it. */
+  /** Whether the settlement has been published to the network. */
   published: boolean
-  /** By counterparty and currency. */
+  /** The settlement lines, one per counterparty and currency. */
   lines: SettlementLine[]
 }
 
-/** What a counterparty and its peer owe each other out of one round. */
+/** The net debt between the issuer of a settlement and one counterparty. */
 export interface SettlementLine {
-  /** Its peer id. */
+  /** The peer ID of the counterparty. */
   counterparty: string
-  /** The currency. */
+  /** The currency of the amounts. */
   currency: string
-  /** What it came to owe (+) or to be owed (−) in the round. */
+  /** The net amount for this round: positive if the counterparty owes it, negative if the counterparty is owed it. */
   net: number | string
-  /** The same over all rounds up to this one. */
+  /** The cumulative net amount over all rounds up to and including this round. */
   position: number | string
 }
 
-/** How the settlements of two peers say the same thing, or not. */
+/** A comparison of two peers' settlements with each other for one round. */
 export interface SettlementPair {
-  /** The round. */
+  /** The round ID. */
   round: string
-  /** One. */
+  /** The ID of the first peer. */
   peerId: string
-  /** The other. */
+  /** The ID of the second peer. */
   counterparty: string
-  /** The currency. */
+  /** The currency of the amounts. */
   currency: string
-  /** What the one says that the other came to owe in the round. */
+  /** The net amount that the counterparty owes for the round, as reported by the first peer. */
   net: number | string
-  /** What the other says; null: nothing. */
+  /** The corresponding net amount reported by the counterparty, or null if it reported none. */
   counterNet: number | string | null
-  /** Whether one is the negative of the other. */
+  /** Whether net and counterNet sum to zero. */
   agree: boolean
-  /** Whether that holds of their positions after the round. */
+  /** Whether the two peers' cumulative positions after the round sum to zero. */
   positionsAgree: boolean
 }
 
-/** Settlements. */
+/** The settlements of this peer and of other peers. */
 export interface Settlements {
-  /** This peer's, newest first. */
+  /** This peer's settlements, newest first. */
   own: Settlement[]
-  /** Other peers', newest first. They change no balance. */
+  /** The settlements received from other peers, newest first. These settlements do not affect any balance. */
   heard: Settlement[]
-  /** Each two peers that named each other. */
+  /** A comparison for each pair of peers that list each other as counterparties. */
   pairs: SettlementPair[]
 }
 
-/** Events of the journal that this version does not know. */
+/** The journal events of one type that this version does not recognize. */
 export interface SkippedEvents {
-  /** Their kind, as the journal names it. */
+  /** The event type (the manifest in the journal). */
   manifest: string
-  /** How many. */
+  /** The number of skipped events. */
   count: number
 }
 
-/** A line of an account. */
+/** A line of an account statement. */
 export interface StatementLine {
-  /** Its place among all lines. */
+  /** The position of the line among all ledger lines. */
   cursor: string
-  /** The journal's event. */
+  /** The ID of the journal event that produced the line. */
   entryId: string
-  /** When it was journalled. */
+  /** The time at which the event was written to the journal. */
   time: string
-  /** What moved the money, as "earned". */
+  /** The kind of transaction, such as "earned". */
   kind: string
-  /** What for. */
+  /** A description of the transaction. */
   memo: string
-  /** Debit (+) or credit (−). */
+  /** The amount: positive for a debit, negative for a credit. */
   amount: number | string
-  /** The account's balance after it. */
+  /** The account balance after this line. */
   balance: number | string
-  /** The currency of both. */
+  /** The currency of the amount and the balance. */
   currency: string
 }
 
-/** A peer that stops. */
+/** Confirms that the peer is shutting down. */
 export interface StoppingPeer {
-  /** Who it is. */
+  /** The ID of the peer. */
   peerId: string
 }
 
-/** A note is kept. */
+/** The result of storing a note. */
 export interface StoredMemory {
-  /** Its id. */
+  /** The note ID. */
   id: string
-  /** How many peers have it on their disks, this one among them. Less than 3 only while there are too few peers. */
+  /** The number of peers that have written the note to disk, including this peer. The number is below 3 only while too few peers are available. */
   copies: number
-  /** What a holder said that would not take it, as when you have too much there already. */
+  /** The reason that a replica peer rejected the note, such as an exceeded quota, or null if no peer rejected it. */
   refusal?: string | null
 }
 
-/** What a stream came to. */
+/** The result of a streaming tool call. */
 export interface StreamResult {
-  /** Whether it came to its end. */
+  /** Whether the stream completed successfully. */
   ok: boolean
-  /** The tokens, unless they came as notifications. */
+  /** The collected tokens, or null if they were delivered as notifications. */
   content: string | null
-  /** Why not. */
+  /** The error message, if the stream failed. */
   error: string | null
-  /** How long it took. */
+  /** The duration of the stream, in milliseconds. */
   durationMs: number
-  /** What the session paid. */
+  /** The amount charged to the session. */
   cost: number
-  /** How many came. */
+  /** The number of tokens received. */
   tokens: number
-  /** The payee's last receipt, when something was paid. */
+  /** The payee's last receipt, or null if nothing was paid. */
   receipt: Receipt | null
 }
 
-/** A subscription. */
+/** Confirms a subscription to a gossip topic. */
 export interface Subscription {
-  /** The topic. */
+  /** The topic name. */
   topic: string
 }
 
-/** A task that you wait for has come further. */
+/** A progress update for a task that you are waiting for. */
 export interface TaskProgress {
-  /** The task as it is now. */
+  /** The current state of the task. */
   task: TaskResult
 }
 
-/** A task, and what it has come to. */
+/** The status and result of a task. */
 export interface TaskResult {
-  /** Its id. */
+  /** The task ID. */
   taskId: string
-  /** How far it is. */
+  /** The status of the task. */
   status: "working" | "completed" | "failed" | "canceled"
-  /** What it gave: what its last step gave, or an object with those of all last steps. Of one that failed, what was done of it. */
+  /** The output of the final step, or an object with the outputs of all final steps if there are several. For a failed task, the partial output. */
   output: unknown
-  /** Why it failed: a code and a sentence. */
+  /** The error code and message, if the task failed. */
   error: string | null
-  /** The most that it may cost. */
+  /** The maximum total cost of the task. */
   budget: number
-  /** What it has cost, with all its parts. */
+  /** The amount spent so far, including subtasks. */
   spent: number
-  /** When it began. */
+  /** The time at which the task started. */
   startedAt: string
-  /** When it ended. */
+  /** The time at which the task ended, or null if it is still running. */
   endedAt: string | null
-  /** Its steps. */
+  /** The status and result of each step. */
   steps: TaskStepResult[]
 }
 
-/** A step, and what it has come to. */
+/** The status and result of one step of a task. */
 export interface TaskStepResult {
-  /** Its id in the plan; task when there is none. */
+  /** The step's ID within the plan, or "task" if the task has no plan. */
   id: string
-  /** How far it is. */
+  /** The status of the step. */
   status: "waiting" | "working" | "completed" | "failed" | "canceled"
-  /** The task type or tool that it asks for. */
+  /** The task type or tool that the step requires. */
   work: string
-  /** The id of the tool that does it. */
+  /** The ID of the tool that executes the step, or null until a worker is chosen. */
   worker: string | null
-  /** How many workers were asked. */
+  /** The number of workers tried. */
   attempts: number
-  /** What it cost. */
+  /** The cost of the step, including failed attempts. */
   cost: number
-  /** What it gave. */
+  /** The output of the step. */
   output: unknown
-  /** Why it failed. */
+  /** The error code and message, if the step failed. */
   error: string | null
-  /** What its worker said last. */
+  /** The worker's latest progress message. */
   progress: string | null
-  /** The task that a plan of its own is. */
+  /** The ID of the subtask that runs the step's nested plan, if any. */
   taskId: string | null
 }
 
-/** A tool that can be run. */
+/** A tool offered by this peer or another peer. */
 export interface Tool {
-  /** PEER/NAME. */
+  /** The tool ID, in the form PEER/NAME. */
   id: string
-  /** Its name at its provider. */
+  /** The name under which the provider registered the tool. */
   name: string
-  /** What it does. */
+  /** The description of the tool. */
   description: string
-  /** Tags. */
+  /** The tags of the tool. */
   capabilities: string[]
-  /** JSON Schema of its parameters. */
+  /** The JSON Schema of the tool's parameters. */
   inputSchema: unknown
-  /** Per call, or per perTokens tokens. */
+  /** The price per call, or per perTokens tokens for a streaming tool. */
   price: number
-  /** 0: it answers in one piece. Else it streams, and so many tokens cost the price. */
+  /** The number of tokens that the price covers, or 0 if the tool does not stream. */
   perTokens: number
   /** The currency of the price. */
   currency: string
-  /** The peer that runs it. */
+  /** The ID of the peer that runs the tool. */
   provider: string
-  /** Of the provider, 0 to 1; 0.5 while nothing is known. */
+  /** The provider's reputation, from 0 to 1. An unknown provider has a reputation of 0.5. */
   reputation: number
-  /** How well it fits the query, 0 to 1. */
+  /** The relevance to the query, from 0 to 1. */
   score: number
-  /** Where it was found: "registry", "dht" or "gossip". */
+  /** The discovery tier that found the tool: "registry", "dht" or "gossip". */
   tier: string
 }
 
-/** A tool that was registered, changed or withdrawn. */
+/** Identifies a tool that was registered, changed or unregistered. */
 export interface ToolName {
-  /** PEER/NAME. */
+  /** The tool ID, in the form PEER/NAME. */
   toolId: string
 }
 
-/** What a call gave. */
+/** The result of a tool call. */
 export interface ToolResult {
-  /** Whether the tool did what was asked. */
+  /** Whether the tool succeeded. */
   ok: boolean
   /** The result as plain text. */
   content: string
-  /** The result as JSON, when the tool gives some. */
+  /** The result as JSON, or null if the tool returned no structured output. */
   structured: unknown
-  /** The result as MCP's content blocks; empty when content is all of it. */
+  /** The result as MCP content blocks. Empty if the content field holds the entire result. */
   blocks: unknown[]
-  /** Whether something of it is missing. */
+  /** Whether part of the result was omitted. */
   truncated: boolean
-  /** What is missing. */
+  /** A description of the omitted part, or null if the result is complete. */
   leftOut: string | null
-  /** Why the tool failed. */
+  /** The error message, if the tool failed. */
   error: string | null
-  /** How long it took. */
+  /** The duration of the call, in milliseconds. */
   durationMs: number
-  /** What the session paid. */
+  /** The amount charged to the session. */
   cost: number
-  /** What was paid and given back, because the tool failed. */
+  /** The amount refunded because the tool failed. */
   refunded: number
-  /** The payee's receipt, when something was paid. */
+  /** The payee's receipt, or null if nothing was paid. */
   receipt: Receipt | null
-  /** The result's own score from 0 to 1, if it has one; else 0 when it failed or found nothing, 0.5 when it said nothing, 1. */
+  /** A quality score from 0 to 1. If the tool's result contains a score, that value is used. Otherwise, the score is 0 if the tool failed or found nothing, 0.5 if it returned no output, and 1 in all other cases. */
   score: number
-  /** What the call added to the session's trace; null when it was made before, and state.get tells. */
+  /** The step that the call added to the session's trace. Null for a retry of an earlier call, whose step is available from state.get. */
   step?: TraceStep | null
-  /** The session's, after the call; null with the step. */
+  /** The session's budget after the call, or null for a retry of an earlier call. */
   budget?: Budget | null
 }
 
-/** Tokens of a stream, in order. */
+/** A batch of tokens from a streaming tool call. */
 export interface ToolTokens {
-  /** What tool.stream was given. */
+  /** The streamId that was passed to tool.stream. */
   streamId: string | null
-  /** The tokens. */
+  /** The tokens, in order. */
   texts: string[]
-  /** How many have come, these included. */
+  /** The number of tokens received so far, including this batch. */
   total: number
-  /** What they cost together. */
+  /** The total cost of the tokens received so far. */
   cost: number
 }
 
-/** Something that was done in a session. */
+/** An operation recorded in a session's trace. */
 export interface TraceStep {
-  /** Its place in the trace, from 0. */
+  /** The zero-based position of the step in the trace. */
   index: number
-  /** "tool", "payment" and the like. */
+  /** The kind of operation, such as "tool" or "payment". */
   kind: string
-  /** The tool's id, or what was done. */
+  /** The tool ID or the name of the operation. */
   name: string
-  /** When it began. */
+  /** The time at which the operation started. */
   startedAt: string
-  /** How long it took. */
+  /** The duration of the operation, in milliseconds. */
   durationMs: number
-  /** What it cost, in the session's currency. */
+  /** The cost of the operation, in the session's currency. */
   cost: number
-  /** Whether it did what was asked. */
+  /** Whether the operation succeeded. */
   ok: boolean
-  /** Why not. */
+  /** The error code and message, if the operation failed. */
   error: string | null
-  /** What was asked. */
+  /** The input of the operation. */
   input: unknown
-  /** What came out. */
+  /** The output of the operation. */
   output: unknown
 }
