@@ -45,7 +45,7 @@ public class LibrarySampleTests
         await using var alice = new Libp2pSwitch(new SwitchOptions { KeyPair = aliceKeys, ListenAddresses = [anyPort] });
         await using var bob = new Libp2pSwitch(new SwitchOptions { KeyPair = bobKeys, ListenAddresses = [anyPort] });
 
-        // Protocols are offered before the switch starts, so that Identify tells them to whoever connects.
+        // Register protocols before starting the switch, so that Identify advertises them to every peer that connects.
         var ping = new PingService(alice);
         _ = new PingService(bob);
         bob.Handle("/shout/1.0.0", async (stream, cancellationToken) =>
@@ -64,7 +64,7 @@ public class LibrarySampleTests
         await alice.StartAsync();
         await bob.StartAsync();
 
-        // An address names who must answer; another peer there is refused.
+        // The /p2p/ component specifies the expected peer ID. The dial fails if a different peer responds.
         await alice.DialAsync(Multiaddr.Parse($"{bob.ListenAddresses[0]}/p2p/{bob.LocalPeer}"));
         console.WriteLine($"a ping took {(await ping.PingAsync(bob.LocalPeer)).TotalMilliseconds:F2} ms");
 
