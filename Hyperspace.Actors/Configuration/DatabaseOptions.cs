@@ -25,6 +25,12 @@ public sealed record DatabaseOptions(DatabaseUrl Url, string? Cluster = null)
     /// </summary>
     public IReadOnlyList<string> Formats { get; init; } = [];
 
+    /// <summary>The names of the small files in the data directory that the leader copies to the database for the next leader.</summary>
+    public IReadOnlyList<string> FailoverFiles { get; init; } = [];
+
+    /// <summary>The names of the folders in the data directory whose files the leader copies to the database for the next leader.</summary>
+    public IReadOnlyList<string> FailoverFolders { get; init; } = [];
+
     /// <summary>Imports the SQLite stores of the data directory when its journals move into the database, or null to import only the journals.</summary>
     public Action<DatabaseOptions, CancellationToken>? ImportStores { get; init; }
 

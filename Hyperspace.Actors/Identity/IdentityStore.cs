@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;
 
@@ -17,7 +18,9 @@ public sealed class IdentityStoreException(string message, Exception? inner = nu
 /// </summary>
 public static partial class IdentityStore
 {
-    private const string KeyFile = "identity.key";
+    /// <summary>The name of the identity key file. A directory without this file is not a peer's data directory.</summary>
+    public const string KeyFile = "identity.key";
+
     private const string WalletFile = "wallet.key";
     private const string BindingFile = "identity.binding";
     private const string KeyPrefix = "ed25519:";
@@ -32,6 +35,14 @@ public static partial class IdentityStore
         | UnixFileMode.OtherRead
         | UnixFileMode.OtherWrite
         | UnixFileMode.OtherExecute;
+
+    /// <summary>Declares the identity files.</summary>
+    public static StoreManifest Manifest =>
+        new(
+            new DataFile(KeyFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.RequiredKey),
+            new DataFile(WalletFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.RequiredKey),
+            new DataFile(BindingFile, DataFileUses.Backup | DataFileUses.Export)
+        );
 
     /// <summary>
     /// Loads the identity and creates any missing files. Each file is created atomically, and if two processes start concurrently, both use the files that were

@@ -8,9 +8,12 @@ namespace Hyperspace.Actors.Persistence;
 /// <summary>Accesses a peer's journals directly, in SQLite or PostgreSQL as configured.</summary>
 public static class JournalAccess
 {
+    /// <summary>Declares the journal files, which all primitives share.</summary>
+    public static StoreManifest Manifest =>
+        new([.. SqliteJournals.Files.Select(journal => new DataFile(journal.File, DataFileUses.Backup, DataFileKind.Journal))]);
+
     /// <summary>Returns whether a data directory contains journal files. The first start with a database migrates these files into the database.</summary>
-    public static bool HasJournalFiles(string dataDirectory) =>
-        File.Exists(Path.Combine(dataDirectory, SqliteJournals.DefaultFile)) || File.Exists(Path.Combine(dataDirectory, SqliteJournals.PaymentsFile));
+    public static bool HasJournalFiles(string dataDirectory) => SqliteJournals.Files.Any(journal => File.Exists(Path.Combine(dataDirectory, journal.File)));
 
     /// <summary>
     /// Returns the reason why a journal cannot be written right now, or null if it is writable. Waits up to one second if another program holds a lock.

@@ -39,6 +39,9 @@ internal sealed class RecordStore : IDisposable
         }
     }
 
+    /// <summary>Returns the name of a set's file in the data directory.</summary>
+    public static string GetFileName(string name) => name + ".db";
+
     /// <summary>Opens or creates <c>{name}.db</c> in the data directory. A corrupt file is replaced with an empty file.</summary>
     /// <param name="directory">The data directory, or null to store the records in memory.</param>
     /// <param name="name">The set's name.</param>
@@ -49,7 +52,7 @@ internal sealed class RecordStore : IDisposable
             return new RecordStore(SqliteFile.Open(SqliteFile.InMemory, Schema));
         }
 
-        var path = Path.Combine(directory, name + ".db");
+        var path = Path.Combine(directory, GetFileName(name));
         try
         {
             return new RecordStore(SqliteFile.Open(path, Schema));

@@ -34,6 +34,9 @@ internal sealed record VerifiedRating(string Ratee, string Rater, RatingEntry En
 /// <summary>Signs, validates and parses receipts and ratings. This type does no I/O.</summary>
 public static class Ratings
 {
+    /// <summary>The name of the replicated set, which also names its file.</summary>
+    internal const string SetName = "ratings";
+
     /// <summary>The maximum size in bytes of a rating's envelope, including the embedded receipt.</summary>
     public const int MaxBytes = 2048;
 
@@ -163,7 +166,7 @@ public static class Ratings
 
     /// <summary>Creates the definition of the replicated set of ratings.</summary>
     internal static ReplicatedSet CreateReplicatedSet(Akka.Actor.IActorRef consumer) =>
-        new("ratings", Topics.Reputation, MaxAge, IsAcceptable, new GossipRateLimit(PerTrustedAuthor: 20, PerUntrustedAuthor: 4), consumer);
+        new(SetName, Topics.Reputation, MaxAge, IsAcceptable, new GossipRateLimit(PerTrustedAuthor: 20, PerUntrustedAuthor: 4), consumer);
 
     private static bool IsAcceptable(SignedEnvelope envelope, DateTimeOffset now) =>
         envelope.Type == EnvelopeTypes.Rating

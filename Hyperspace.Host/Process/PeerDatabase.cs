@@ -1,7 +1,7 @@
-using Hyperspace.Actors;
 using Hyperspace.Actors.Cluster.Election;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Host.Common;
 using Microsoft.Extensions.Logging;
@@ -41,14 +41,21 @@ internal sealed class PeerDatabase : IAsyncDisposable
                 );
         }
 
-        var replicas = PeerFormats.CreateStoreMirrors(options.DataDirectory, Console.Error.WriteLine);
+        var stores = PeerStores.All;
+        var replicas = stores.CreateStoreMirrors(options.DataDirectory, Console.Error.WriteLine);
         var hadDatabase = File.Exists(markerFile);
         if (!hadDatabase)
         {
             replicas.Detach();
         }
 
-        database = database with { Formats = PeerFormats.All, ImportStores = replicas.MigrateToDatabase };
+        database = database with
+        {
+            Formats = stores.GetFormats(),
+            FailoverFiles = stores.GetNames(DataFileUses.Failover, DataFileKind.File),
+            FailoverFolders = stores.GetNames(DataFileUses.Failover, DataFileKind.Folder),
+            ImportStores = replicas.MigrateToDatabase,
+        };
 
         // Local files with their own history must not be overwritten until the database's history is confirmed to be the right one.
         var lease = await AcquireLeaseAsync(database, options.DataDirectory, hadDatabase ? replicas : null, onFollower, cancellationToken);

@@ -46,6 +46,25 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
     }
 
     [Fact]
+    public async Task Every_file_that_a_used_peer_writes_is_declared_in_a_manifest()
+    {
+        var tool = await RegisterAsync("declared");
+        var data = _directory.CreateSubdirectory("used");
+        var options = new PeerOptions { DataDirectory = data.FullName, Bootstrap = [provider.Address] };
+        await using (await PeerProcess.StartAsync(options, apiPort: 0, CancellationToken.None))
+        {
+            await BuyAsync(data.FullName, tool);
+            using var client = ApiClient.ForDataDirectory(data.FullName);
+            await client.CallAsync("memory.store", new JsonObject { ["content"] = "Vouchers are cumulative." });
+            await client.CallAsync("ledger.audit");
+            ClusterKeys.Read(data.FullName);
+        }
+
+        var declared = PeerStores.All.Files.SelectMany(file => file.IsSqlite ? [file.Name, file.Name + "-wal", file.Name + "-shm"] : new[] { file.Name });
+        Assert.Empty(data.EnumerateFileSystemInfos().Select(entry => entry.Name).Except(declared));
+    }
+
+    [Fact]
     public async Task Restore_overwrites_nothing_and_an_invalid_archive_leaves_no_directory()
     {
         var into = await Assert.ThrowsAsync<CommandException>(() => RestoreAsync(new MemoryStream(), provider.DataDirectory));

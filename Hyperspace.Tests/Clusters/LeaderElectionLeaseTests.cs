@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Hyperspace.Actors.Cluster.Election;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Persistence.Sqlite;
@@ -192,7 +193,7 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
         async Task RunAsync(string data, Action whileItRuns)
         {
             await using var lease = await TakeAsync(url, data);
-            var copies = new FileCopies(new DatabaseOptions(PostgresServer.Parse(url)) { Term = lease.Term }, data);
+            var copies = new FileCopies(CreateOptions(url) with { Term = lease.Term }, data);
             await copies.RestoreAsync(default);
             whileItRuns();
             await copies.SaveAsync(default);
@@ -216,7 +217,7 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
         var conversation = Path.Combine(threads, "later.json");
         await File.WriteAllTextAsync(conversation, "1");
         await using var lease = await TakeAsync(url, First);
-        await new FileCopies(new DatabaseOptions(PostgresServer.Parse(url)) { Term = lease.Term }, First).RestoreAsync(default);
+        await new FileCopies(CreateOptions(url) with { Term = lease.Term }, First).RestoreAsync(default);
         Assert.True(File.Exists(conversation));
     }
 
@@ -239,14 +240,24 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
                 VALUES (gen_random_uuid(), '{Environment.MachineName}', 1, true, {seen})
                 """
             );
-            var diagnosis = await new StoppedPeerDiagnosis(Second, () => (options, ((IPEndPoint)taken.LocalEndpoint).Port), _ => 1L << 40).DiagnoseAsync(
-                default
-            );
+            var diagnosis = await new StoppedPeerDiagnosis(
+                Second,
+                PeerStores.All,
+                () => (options, ((IPEndPoint)taken.LocalEndpoint).Port),
+                _ => 1L << 40
+            ).DiagnoseAsync(default);
             Assert.Equal(isNamed, diagnosis.Findings.Any(finding => finding.Part == "ports"));
         }
     }
 
-    private static Task<LeaderElectionLease> TakeAsync(string url, string data) => TakeAsync(new DatabaseOptions(PostgresServer.Parse(url)), data);
+    private static DatabaseOptions CreateOptions(string url) =>
+        new(PostgresServer.Parse(url))
+        {
+            FailoverFiles = PeerStores.All.GetNames(DataFileUses.Failover, DataFileKind.File),
+            FailoverFolders = PeerStores.All.GetNames(DataFileUses.Failover, DataFileKind.Folder),
+        };
+
+    private static Task<LeaderElectionLease> TakeAsync(string url, string data) => TakeAsync(CreateOptions(url), data);
 
     private static Task<LeaderElectionLease> TakeAsync(DatabaseOptions database, string data) =>
         LeaderElectionLease.AcquireAsync(database, data, TimeProvider.System, _ => { }, CancellationToken.None);

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using Hyperspace.Actors;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Matrix;
@@ -50,7 +49,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await (await PeerProcess.StartAsync(options, 0, default)).DisposeAsync();
         options = options with { Database = options.Database! with { Term = 1 } };
         var second = _directories.Next();
-        var replicas = PeerFormats.CreateStoreMirrors(second, Assert.Fail);
+        var replicas = PeerStores.All.CreateStoreMirrors(second, Assert.Fail);
         using var store = MatrixStore.Open(options.DataDirectory, out _);
         store.AttachDatabase(MatrixStore.Shared.GetWriterFactory(options, Akka.Event.NoLogger.Instance));
         var index = new CapabilityIndex(store);
@@ -97,7 +96,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await using (var notes = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(term, Akka.Event.NoLogger.Instance)))
         {
             await notes.GrantAsync(grant, DateTimeOffset.UnixEpoch);
-            PeerFormats.CreateStoreMirrors(next.DataDirectory, Assert.Fail).CatchUp(term.Database, default);
+            PeerStores.All.CreateStoreMirrors(next.DataDirectory, Assert.Fail).CatchUp(term.Database, default);
             await using var there = new NoteStore(next.DataDirectory);
             Assert.Equal([grant], there.GetGrants());
         }

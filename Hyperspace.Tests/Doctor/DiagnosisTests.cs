@@ -7,6 +7,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Switch;
@@ -125,6 +126,14 @@ public sealed class DiagnosisTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Corrupt_price_database_is_reported()
+    {
+        var prices = Path.Combine(_directory.FullName, "prices.db");
+        await File.WriteAllTextAsync(prices, new string('x', 8192));
+        Assert.StartsWith($"Cannot use {prices}: ", (await FindAsync("journals", Options())).Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Corrupt_journal_missing_key_and_world_readable_key_are_reported()
     {
         var journal = Path.Combine(_directory.FullName, "journal.db");
@@ -177,6 +186,7 @@ public sealed class DiagnosisTests : IAsyncLifetime
         var findings = (
             await new StoppedPeerDiagnosis(
                 _directory.FullName,
+                PeerStores.All,
                 () => throw CommandException.Usage("--profile: 'ful' is not a profile."),
                 _ => AmpleDiskSpace
             ).DiagnoseAsync(CancellationToken.None)
@@ -245,5 +255,9 @@ public sealed class DiagnosisTests : IAsyncLifetime
         Assert.Single(await DiagnoseAsync(options, apiPort), f => f.Part == part);
 
     private async Task<IReadOnlyList<Finding>> DiagnoseAsync(PeerOptions options, int apiPort = 0, long free = AmpleDiskSpace, string? directory = null) =>
-        (await new StoppedPeerDiagnosis(directory ?? _directory.FullName, () => (options, apiPort), _ => free).DiagnoseAsync(CancellationToken.None)).Findings;
+        (
+            await new StoppedPeerDiagnosis(directory ?? _directory.FullName, PeerStores.All, () => (options, apiPort), _ => free).DiagnoseAsync(
+                CancellationToken.None
+            )
+        ).Findings;
 }

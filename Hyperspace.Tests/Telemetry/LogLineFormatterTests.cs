@@ -89,9 +89,7 @@ public class LogLineFormatterTests
                         "Hyperspace.Actors.ClusterMemberExtensions",
                         "Hyperspace.Actors.Models",
                         "Hyperspace.Actors.PeerExtensions",
-                        "Hyperspace.Actors.PeerFormats",
                         "Hyperspace.Actors.Persistence",
-                        "Hyperspace.Actors.SharedKeys",
                         "Hyperspace.Actors.Telemetry",
                     ]
             )

@@ -13,26 +13,25 @@ namespace Hyperspace.Actors.Cluster.Election;
 /// Copies the small files that are in neither a journal nor a store (conversations, webhooks, known peers) to the peer's database, so that the next leader can
 /// restore them. This type is not thread-safe.
 /// </summary>
-/// <param name="database">The database options, including this process's term.</param>
+/// <param name="database">The database options, including this process's term and the names of the files.</param>
 /// <param name="dataDirectory">The directory that contains the files.</param>
 public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
 {
-    // Records the last term in which this directory's process was the leader. The local files are newer than the copies from that term.
-    private const string TermFile = "term";
-    private const string Folder = "threads";
+    /// <summary>The file that records the last term in which this directory's process was the leader. Local files are newer than that term's copies.</summary>
+    internal const string TermFile = "term";
+
     private const int PartBytes = 256 * 1024;
 
-    // Older versions also copied these files. Such a copy is restored, and it is retained until the store's rows are in the database.
-    private static readonly string[] Databases = ["learning.db", "matrix.db", "memory.db", "prices.db"];
-    private static readonly string[] Others = ["webhooks.json", "peers", "akka-clients.json", "memory-holders"];
+    // Older versions also copied these files, so the list never grows. Such a copy is restored, and retained until the store's rows are in the database.
+    private static readonly string[] LegacyDatabases = ["learning.db", "matrix.db", "memory.db", "prices.db"];
     private Dictionary<string, (long, DateTime)>? _saved;
 
     /// <summary>Copies the changed files to the database.</summary>
     /// <exception cref="System.Data.Common.DbException">The database is unavailable, or this process is no longer the leader.</exception>
     public async Task SaveAsync(CancellationToken cancellationToken)
     {
-        var files = Others
-            .Concat(Threads())
+        var files = database
+            .FailoverFiles.Concat(ListFolderFiles())
             .Select(name => (Name: name, File: new FileInfo(Path.Combine(dataDirectory, name))))
             .Where(found => found.File.Exists)
             .ToDictionary(found => found.Name, found => (found.File.Length, found.File.LastWriteTimeUtc), StringComparer.Ordinal);
@@ -55,7 +54,7 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
             WITH term AS (SELECT hyperspace.hold_term($2, false)), parts AS (DELETE FROM hyperspace.file_parts WHERE NOT name = ANY($1))
             DELETE FROM hyperspace.files USING term WHERE NOT name = ANY($1)
             """,
-            files.Keys.Concat(Databases).ToArray(),
+            files.Keys.Concat(LegacyDatabases).ToArray(),
             database.Term
         );
         await gone.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
@@ -131,13 +130,13 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
                 await RestoreAsync(connection, name, cancellationToken).ConfigureAwait(false);
             }
 
-            foreach (var deleted in last > 0 && last < database.Term - 1 ? Threads().Where(name => !all.Contains(name)) : [])
+            foreach (var deleted in last > 0 && last < database.Term - 1 ? ListFolderFiles().Where(name => !all.Contains(name)) : [])
             {
                 File.Delete(Path.Combine(dataDirectory, deleted));
             }
 
             // Delete temporary files left by an older version that was killed while copying.
-            Array.ForEach(Databases, name => SqliteFile.Delete(Path.Combine(dataDirectory, name + ".copy")));
+            Array.ForEach(LegacyDatabases, name => SqliteFile.Delete(Path.Combine(dataDirectory, name + ".copy")));
             MarkTerm();
             return names.Count;
         }
@@ -150,10 +149,16 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     private void MarkTerm() =>
         PrivateFiles.Write(Path.Combine(dataDirectory, TermFile), System.Text.Encoding.ASCII.GetBytes(database.Term.ToString(CultureInfo.InvariantCulture)));
 
-    private string[] Threads() =>
-        new DirectoryInfo(Path.Combine(dataDirectory, Folder)) is { Exists: true } threads
-            ? [.. threads.EnumerateFiles().Select(file => $"{Folder}/{file.Name}").Where(IsKnown)]
-            : [];
+    private string[] ListFolderFiles() =>
+        [
+            .. from folder in database.FailoverFolders
+            let directory = new DirectoryInfo(Path.Combine(dataDirectory, folder))
+            where directory.Exists
+            from file in directory.EnumerateFiles()
+            let name = $"{folder}/{file.Name}"
+            where IsKnown(name)
+            select name,
+        ];
 
     private async Task WriteAsync(NpgsqlConnection connection, string name, CancellationToken cancellationToken)
     {
@@ -228,11 +233,11 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     }
 
     // Restore only files that this peer would have copied, regardless of the names in the database.
-    private static bool IsKnown(string name) =>
-        Databases.Contains(name)
-        || Others.Contains(name)
+    private bool IsKnown(string name) =>
+        LegacyDatabases.Contains(name)
+        || database.FailoverFiles.Contains(name)
         || (
-            name == $"{Folder}/{Path.GetFileName(name)}"
+            database.FailoverFolders.Any(folder => name == $"{folder}/{Path.GetFileName(name)}")
             && !name.Contains('\\')
             && Path.GetExtension(name) is ".json" or ""
             && Path.GetFileName(name) is not ("" or "." or "..")

@@ -15,12 +15,6 @@ internal static class JournalMigration
     /// <summary>The suffix added to the name of a journal file after it has been migrated.</summary>
     public const string MigratedSuffix = ".moved";
 
-    private static readonly (string Journal, string File)[] Files =
-    [
-        (Journals.Default, SqliteJournals.DefaultFile),
-        (Journals.Payments, SqliteJournals.PaymentsFile),
-    ];
-
     /// <summary>
     /// Records in the database whether a data directory has journal files awaiting migration, so that no other process starts the peer without them.
     /// </summary>
@@ -76,7 +70,7 @@ internal static class JournalMigration
 
         // Copy the other files first, because other processes may start as soon as the journals are in the database.
         await new FileCopies(database, dataDirectory).SaveFirstAsync(cancellationToken).ConfigureAwait(false);
-        var (url, pending) = (database.Url, Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
+        var (url, pending) = (database.Url, SqliteJournals.Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
         await using var connection = await PostgresConnection
             .OpenAsync(PostgresConnection.BuildConnectionString(url, isPooled: false), cancellationToken)
             .ConfigureAwait(false);

@@ -19,6 +19,9 @@ internal sealed record ReceivedSettlement(string Author, HybridTime Time, Settle
 /// <summary>Signs, validates and parses the settlement records that are published on the mesh. This type does no I/O.</summary>
 public static class SettlementRecords
 {
+    /// <summary>The name of the replicated set, which also names its file.</summary>
+    internal const string SetName = "settlements";
+
     /// <summary>The maximum size of a settlement envelope, in bytes.</summary>
     public const int MaxBytes = 96 * 1024;
 
@@ -96,7 +99,7 @@ public static class SettlementRecords
 
     /// <summary>Creates the set of settlement records that is replicated between neighbors.</summary>
     internal static ReplicatedSet CreateReplicatedSet(Akka.Actor.IActorRef consumer) =>
-        new("settlements", Topics.Settlements, MaxAge, IsValid, new GossipRateLimit(PerTrustedAuthor: 2 * MaxParts, PerUntrustedAuthor: MaxParts), consumer);
+        new(SetName, Topics.Settlements, MaxAge, IsValid, new GossipRateLimit(PerTrustedAuthor: 2 * MaxParts, PerUntrustedAuthor: MaxParts), consumer);
 
     private static bool IsValid(SignedEnvelope envelope, DateTimeOffset now) => envelope.Bytes.Length <= MaxBytes && Read(envelope, now, out _) is not null;
 

@@ -26,6 +26,9 @@ internal static class SqliteJournals
     /// </summary>
     public static string BusyTimeoutPragma { get; } = $"PRAGMA busy_timeout={LockTimeoutSeconds * 1000}";
 
+    /// <summary>The journals and their files. Payments come last, so that a backup contains every payment that the other files refer to.</summary>
+    public static IReadOnlyList<(string Journal, string File)> Files => [(Journals.Default, DefaultFile), (Journals.Payments, PaymentsFile)];
+
     public static AkkaConfigurationBuilder WithSqliteJournals(this AkkaConfigurationBuilder builder, string dataDirectory)
     {
         Directory.CreateDirectory(dataDirectory);

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Client.Api;
 using Microsoft.Data.Sqlite;
 
@@ -16,8 +17,6 @@ internal static class DirectoryFindings
 
     private const long Mebibyte = 1024 * 1024;
     private const long LowSpaceWarningBytes = 512 * Mebibyte;
-    private static readonly string[] KeyFiles = ["identity.key", "wallet.key"];
-    private static readonly string[] Databases = ["payments.db", "journal.db", "memory.db", "learning.db", "matrix.db"];
 
     /// <summary>Returns the number of free bytes on the disk that contains a directory.</summary>
     public static long GetFreeBytes(string directory) => new DriveInfo(Path.GetFullPath(directory)).AvailableFreeSpace;
@@ -60,14 +59,15 @@ internal static class DirectoryFindings
     }
 
     /// <summary>Returns a finding if a key file is missing or unreadable, or null if the keys are valid or have not been created yet.</summary>
-    public static Finding? CheckKeys(string directory)
+    public static Finding? CheckKeys(string directory, StoreManifest stores)
     {
-        var present = KeyFiles.Where(file => File.Exists(Path.Combine(directory, file))).ToList();
-        if (present.Count == 1)
+        var keys = stores.GetNames(DataFileUses.RequiredKey, DataFileKind.File);
+        var present = keys.Where(file => File.Exists(Path.Combine(directory, file))).ToList();
+        if (present.Count > 0 && present.Count < keys.Count)
         {
             return Findings.Broken(
                 "keys",
-                $"{directory} contains {present[0]}, but {KeyFiles.Except(present).Single()} is missing.",
+                $"{directory} contains {present[0]}, but {keys.Except(present).First()} is missing.",
                 "Restore the missing key from a backup before you start the peer. "
                     + "Otherwise the peer generates a new key, and everything that belongs to the old key is lost."
             );
@@ -84,11 +84,11 @@ internal static class DirectoryFindings
         }
     }
 
-    /// <summary>Returns a finding for each corrupt database. No peer may be running on the directory.</summary>
-    public static IEnumerable<Finding> CheckJournals(string directory) =>
-        from file in Databases
-        let path = Path.Combine(directory, file)
-        where File.Exists(path)
+    /// <summary>Returns a finding for each corrupt database that backups include, journals first. No peer may be running on the directory.</summary>
+    public static IEnumerable<Finding> CheckJournals(string directory, StoreManifest stores) =>
+        from file in stores.GetFiles(DataFileUses.Backup).Reverse()
+        let path = Path.Combine(directory, file.Name)
+        where file.IsSqlite && File.Exists(path)
         let damage = CheckIntegrity(path)
         where damage is not null
         select Findings.Broken(

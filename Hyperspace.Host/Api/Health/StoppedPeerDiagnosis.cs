@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.Keys;
@@ -14,9 +15,15 @@ namespace Hyperspace.Host.Api.Health;
 /// Diagnoses a peer that is stopped or fails to start. A minimal libp2p host with a temporary key dials the bootstrap peers and reads their clocks.
 /// </summary>
 /// <param name="dataDirectory">The peer's data directory.</param>
+/// <param name="stores">The manifest that declares the keys and databases to check.</param>
 /// <param name="settings">A function that returns the settings that the peer would start with.</param>
 /// <param name="freeSpace">A function that returns the free disk space for a directory.</param>
-internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptions Options, int ApiPort)> settings, FreeSpaceProvider freeSpace)
+internal sealed class StoppedPeerDiagnosis(
+    string dataDirectory,
+    StoreManifest stores,
+    Func<(PeerOptions Options, int ApiPort)> settings,
+    FreeSpaceProvider freeSpace
+)
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan ClockTimeout = TimeSpan.FromSeconds(2);
@@ -60,14 +67,14 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         [
             CreateNotRunningFinding($"No peer is running on {dataDirectory}{DescribeLastLogError()}."),
             DirectoryFindings.CheckDisk(dataDirectory, freeSpace(dataDirectory)),
-            DirectoryFindings.CheckKeys(dataDirectory),
-            .. DirectoryFindings.CheckJournals(dataDirectory),
+            DirectoryFindings.CheckKeys(dataDirectory, stores),
+            .. DirectoryFindings.CheckJournals(dataDirectory, stores),
         ];
         try
         {
             var (options, port) = settings();
             findings.AddRange([.. await CheckDatabaseAndPortsAsync(options, port, cancellationToken), .. await CheckNetworkAsync(options, cancellationToken)]);
-            if (options.Chains.Count > 0 && DirectoryFindings.CheckKeys(dataDirectory) is null)
+            if (options.Chains.Count > 0 && DirectoryFindings.CheckKeys(dataDirectory, stores) is null)
             {
                 _checked.Add("chain");
                 var wallet = IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).Wallet.Address;

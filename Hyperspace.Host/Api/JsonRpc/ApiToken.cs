@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Client;
 
 namespace Hyperspace.Host.Api.JsonRpc;
@@ -10,6 +11,10 @@ internal sealed class ApiToken
     private readonly byte[] _hash;
 
     private ApiToken(string token) => _hash = Hash(token);
+
+    /// <summary>Declares the token file.</summary>
+    public static StoreManifest Manifest =>
+        new(new DataFile(PeerLocation.TokenFileName, DataFileUses.Export) { EnsureCreated = directory => LoadOrCreate(directory) });
 
     /// <summary>Loads the token from a data directory, or creates it on the first start.</summary>
     public static ApiToken LoadOrCreate(string dataDirectory)

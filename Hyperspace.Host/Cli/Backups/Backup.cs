@@ -1,10 +1,9 @@
 using System.IO.Compression;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Endpoints.Remoting;
 using Hyperspace.Host.Process;
 using Microsoft.Data.Sqlite;
 
@@ -24,28 +23,8 @@ internal static class Backup
 {
     private const int Version = 1;
     private const string ManifestName = "backup.json";
-    private const string IdentityFileName = "identity.key";
-    private static readonly string[] Files =
-    [
-        IdentityFileName,
-        "wallet.key",
-        "identity.binding",
-        "memory.key",
-        "cluster.pfx",
-        "chains.json",
-        "config.json",
-        "challenge-key",
-        RemoteClientAllowlist.CertificateFile,
-        RemoteClientAllowlist.ClientsFile,
-        DatabaseOptions.MarkerFileName,
-        "webhooks.json",
-        "peers",
-    ];
-
-    /// <summary>The folder that stores Agent Protocol threads, one file per thread.</summary>
-    private const string ThreadsFolder = "threads/";
     private const string SnapshotFolderPrefix = ".backup-";
-    private static readonly string[] Databases = ["prices.db", "matrix.db", "learning.db", "memory.db", "journal.db", "payments.db"];
+    private static readonly IReadOnlyList<DataFile> Files = PeerStores.All.GetFiles(DataFileUses.Backup);
 
     /// <summary>Writes a backup of a data directory. The peer may be running.</summary>
     /// <param name="dataDirectory">The data directory to back up.</param>
@@ -60,7 +39,7 @@ internal static class Backup
         CancellationToken cancellationToken
     )
     {
-        if (!File.Exists(Path.Combine(dataDirectory, IdentityFileName)))
+        if (!File.Exists(Path.Combine(dataDirectory, IdentityStore.KeyFile)))
         {
             throw new CommandException($"No peer found in {dataDirectory}. Specify the peer's data directory with --data.");
         }
@@ -76,15 +55,11 @@ internal static class Backup
                 await JsonSerializer.SerializeAsync(entry, manifest, JsonSerializerOptions.Web, cancellationToken);
             }
 
-            var threads = new DirectoryInfo(Path.Combine(dataDirectory, ThreadsFolder));
-            string[] names = [.. Files, .. threads.Exists ? threads.EnumerateFiles().Select(file => ThreadsFolder + file.Name) : [], .. Databases];
-            foreach (var name in names.Where(name => File.Exists(Path.Combine(dataDirectory, name))))
+            foreach (var (name, isSqlite) in ListExistingFiles(dataDirectory))
             {
                 var file = new FileInfo(Path.Combine(dataDirectory, name));
                 onProgress(name, file.Length);
-                var source = Databases.Contains(name)
-                    ? await Task.Run(() => SnapshotDatabase(file.FullName, snapshotFolder.FullName), cancellationToken)
-                    : file.FullName;
+                var source = isSqlite ? await Task.Run(() => SnapshotDatabase(file.FullName, snapshotFolder.FullName), cancellationToken) : file.FullName;
                 await using var from = File.OpenRead(source);
                 await using var entry = await zip.CreateEntry(name, CompressionLevel.Fastest).OpenAsync(cancellationToken);
                 await from.CopyToAsync(entry, cancellationToken);
@@ -119,7 +94,7 @@ internal static class Backup
         CancellationToken cancellationToken
     )
     {
-        using var target = new RestoreDirectory(dataDirectory, [.. Files, .. Databases, Path.TrimEndingDirectorySeparator(ThreadsFolder)]);
+        using var target = new RestoreDirectory(dataDirectory, [.. Files.Select(file => file.Name)]);
         try
         {
             await using var zip = await ZipArchive.CreateAsync(archive, ZipArchiveMode.Read, leaveOpen: true, null, cancellationToken);
@@ -130,7 +105,7 @@ internal static class Backup
                 await ExtractAsync(entry, Path.Combine(target.StagingFolder, entry.FullName), cancellationToken);
             }
 
-            if (!File.Exists(Path.Combine(target.StagingFolder, IdentityFileName)) || GetPeerId(target.StagingFolder) != manifest.PeerId)
+            if (!File.Exists(Path.Combine(target.StagingFolder, IdentityStore.KeyFile)) || GetPeerId(target.StagingFolder) != manifest.PeerId)
             {
                 throw new CommandException("The keys in the backup do not match the peer ID in its manifest. Use another backup.");
             }
@@ -144,15 +119,23 @@ internal static class Backup
         }
     }
 
-    // Prevents path traversal: a thread file is only ever extracted into the threads folder.
+    private static IEnumerable<(string Name, bool IsSqlite)> ListExistingFiles(string dataDirectory) =>
+        from declared in Files
+        from name in declared.Kind == DataFileKind.Folder ? ListFolder(dataDirectory, declared.Name) : [declared.Name]
+        where File.Exists(Path.Combine(dataDirectory, name))
+        select (name, declared.IsSqlite);
+
+    private static string[] ListFolder(string dataDirectory, string name) =>
+        new DirectoryInfo(Path.Combine(dataDirectory, name)) is { Exists: true } folder
+            ? [.. folder.EnumerateFiles().Select(file => $"{name}/{file.Name}")]
+            : [];
+
+    // Prevents path traversal: a folder's file is only ever extracted directly into that folder.
     private static bool IsAllowedEntry(string name) =>
-        Files.Contains(name)
-        || Databases.Contains(name)
-        || (
-            name.StartsWith(ThreadsFolder, StringComparison.Ordinal)
-            && Path.GetFileName(name) is { Length: > 0 } file
-            && name == ThreadsFolder + file
-            && !name.Contains('\\')
+        Files.Any(declared =>
+            declared.Kind == DataFileKind.Folder
+                ? Path.GetFileName(name) is { Length: > 0 } file && name == $"{declared.Name}/{file}" && !name.Contains('\\')
+                : name == declared.Name
         );
 
     private static async Task<BackupManifest> ReadManifestAsync(ZipArchive zip, CancellationToken cancellationToken)

@@ -1,13 +1,11 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using Hyperspace.Actors;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Client;
-using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Endpoints.Remoting;
+using Hyperspace.Host.Process;
 
 namespace Hyperspace.Host.Cli.Backups;
 
@@ -20,20 +18,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
     private const int CurrentVersion = 1;
 
     // identity.key is written last, because a directory without it does not count as a peer's data directory.
-    private static readonly string[] FileNames =
-    [
-        "wallet.key",
-        "identity.binding",
-        "memory.key",
-        "cluster.pfx",
-        "challenge-key",
-        RemoteClientAllowlist.CertificateFile,
-        RemoteClientAllowlist.ClientsFile,
-        "chains.json",
-        PeerLocation.TokenFileName,
-        DatabaseOptions.MarkerFileName,
-        "identity.key",
-    ];
+    private static readonly DataFile[] ExportedFiles = [.. PeerStores.All.GetFiles(DataFileUses.Export).OrderBy(file => file.Name == IdentityStore.KeyFile)];
 
     /// <summary>Reads the keys from a data directory. The peer may be running. If the peer has never been started, the missing keys are created.</summary>
     /// <exception cref="CommandException">The directory contains no peer, or its keys are unusable.</exception>
@@ -48,9 +33,10 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         // would not recognize the others.
         try
         {
-            SharedKeys.EnsureCreated(dataDirectory);
-            ApiToken.LoadOrCreate(dataDirectory);
-            new RemoteClientAllowlist(dataDirectory).LoadOrCreateLocalCertificate().Dispose();
+            foreach (var file in ExportedFiles)
+            {
+                file.EnsureCreated?.Invoke(dataDirectory);
+            }
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException or CryptographicException)
         {
@@ -60,7 +46,8 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         return new ClusterKeys(
             CurrentVersion,
             IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).PeerId.ToString(),
-            FileNames
+            ExportedFiles
+                .Select(file => file.Name)
                 .Where(name => File.Exists(Path.Combine(dataDirectory, name)))
                 .ToDictionary(name => name, name => File.ReadAllBytes(Path.Combine(dataDirectory, name)))
         );
@@ -74,7 +61,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         {
             return JsonSerializer.Deserialize<ClusterKeys>(text, JsonSerializerOptions.Web) switch
             {
-                { Version: CurrentVersion, PeerId: not null, Files: { } files } keys when files.ContainsKey(FileNames[^1]) => keys,
+                { Version: CurrentVersion, PeerId: not null, Files: { } files } keys when files.ContainsKey(IdentityStore.KeyFile) => keys,
                 { Version: > CurrentVersion } newer => throw new CommandException(
                     $"The file has format version {newer.Version}, which requires a newer version of Hyperspace. Update this installation."
                 ),
@@ -108,7 +95,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         // Without this marker file, the directory could start a second instance of the peer with separate journals. If the export has a marker with the
         // database address, that marker overwrites this one below.
         PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkerFileName), "the database of its other processes"u8);
-        foreach (var name in FileNames.Where(Files.ContainsKey))
+        foreach (var name in ExportedFiles.Select(file => file.Name).Where(Files.ContainsKey))
         {
             PrivateFiles.Write(Path.Combine(dataDirectory, name), Files[name]);
         }

@@ -9,6 +9,7 @@ using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Process;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -56,6 +57,7 @@ internal static class DoctorCommand
         return await GetDiagnosisAsync(data, cancellationToken)
             ?? await new StoppedPeerDiagnosis(
                 data,
+                PeerStores.All,
                 () => options.Read(GetEffectiveStartOptions(parsed, options, data)),
                 DirectoryFindings.GetFreeBytes
             ).DiagnoseAsync(cancellationToken);

@@ -22,7 +22,7 @@ namespace Hyperspace.Host.Cli.Options;
 internal static class ChainsFile
 {
     /// <summary>The name of the file in the data directory.</summary>
-    public const string Name = "chains.json";
+    public const string Name = HostFiles.Chains;
 
     private const string EnvironmentPrefix = "env:";
     private const int MaxConfirmations = 10_000;

@@ -15,7 +15,7 @@ namespace Hyperspace.Host.Cli.Options;
 internal sealed class ConfigurationFile
 {
     /// <summary>The name of the file in the data directory.</summary>
-    public const string Name = "config.json";
+    public const string Name = HostFiles.Configuration;
 
     private static readonly JsonDocumentOptions LenientJson = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
     private static readonly Lazy<IReadOnlyList<string>> KnownSettings = new(() => [.. new StartOptions().All.Select(Settings.GetSettingName)]);

@@ -1,9 +1,11 @@
+using Hyperspace.Host.Common;
+
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>Tracks the ids of runs imported from transcripts in a file in the data directory, so that a later import skips them.</summary>
 internal sealed class ImportedRuns(string dataDirectory)
 {
-    private readonly string _file = Path.Combine(dataDirectory, "imported-runs");
+    private readonly string _file = Path.Combine(dataDirectory, HostFiles.ImportedRuns);
     private HashSet<string>? _ids;
 
     /// <summary>Returns whether a run has already been imported.</summary>

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Common;
 using Microsoft.Extensions.Hosting;
@@ -54,6 +55,9 @@ internal sealed partial class WebhookNotifier : IDisposable
             }
         }
     }
+
+    /// <summary>Declares the webhooks file.</summary>
+    public static StoreManifest Manifest => new(new DataFile(FileName, DataFileUses.Backup | DataFileUses.Failover));
 
     /// <summary>Registers a webhook for a task, replacing any webhook with the same id.</summary>
     /// <exception cref="A2aException">The webhook is invalid, or the limit on webhooks is reached.</exception>

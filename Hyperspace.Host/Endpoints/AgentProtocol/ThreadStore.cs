@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
@@ -31,6 +32,7 @@ internal sealed record StoredThread(
 /// <summary>Stores Agent Protocol threads in the data directory, one file per thread.</summary>
 internal sealed partial class ThreadStore
 {
+    private const string FolderName = "threads";
     private const string Extension = ".json";
     private readonly Lock _gate = new();
     private readonly TimeProvider _time;
@@ -44,7 +46,7 @@ internal sealed partial class ThreadStore
     public ThreadStore(PeerOptions options, TimeProvider time, ILogger<ThreadStore> log)
     {
         (_time, _log) = (time, log);
-        _folder = Directory.CreateDirectory(Path.Combine(options.DataDirectory, "threads")).FullName;
+        _folder = Directory.CreateDirectory(Path.Combine(options.DataDirectory, FolderName)).FullName;
         _deletedFile = Path.Combine(_folder, "deleted-runs");
         _threads = Directory
             .EnumerateFiles(_folder, "*" + Extension)
@@ -53,6 +55,9 @@ internal sealed partial class ThreadStore
             .ToDictionary(thread => thread.Id, StringComparer.Ordinal);
         _deletedRuns = File.Exists(_deletedFile) ? [.. File.ReadAllLines(_deletedFile)] : [];
     }
+
+    /// <summary>Declares the threads folder.</summary>
+    public static StoreManifest Manifest => new(new DataFile(FolderName, DataFileUses.Backup | DataFileUses.Failover, DataFileKind.Folder));
 
     /// <summary>All threads, most recently updated first.</summary>
     public IReadOnlyList<StoredThread> All

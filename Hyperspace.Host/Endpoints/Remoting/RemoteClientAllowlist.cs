@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.Remoting;
@@ -19,6 +20,16 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
     public const string ClientsFile = "akka-clients.json";
 
     private readonly string _clientsFile = Path.Combine(dataDirectory, ClientsFile);
+
+    /// <summary>Declares the certificate file and the clients file.</summary>
+    public static StoreManifest Manifest =>
+        new(
+            new DataFile(CertificateFile, DataFileUses.Backup | DataFileUses.Export)
+            {
+                EnsureCreated = directory => new RemoteClientAllowlist(directory).LoadOrCreateLocalCertificate().Dispose(),
+            },
+            new DataFile(ClientsFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.Failover)
+        );
 
     /// <summary>Loads the peer's certificate, or creates it if it does not exist.</summary>
     /// <exception cref="CommandException">The certificate file is corrupt or cannot be read or written.</exception>

@@ -1,0 +1,10 @@
+using Hyperspace.Actors.Persistence;
+
+namespace Hyperspace.Actors.Chain;
+
+/// <summary>Declares the persistent data of the chain primitive.</summary>
+public static class ChainStores
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest => new() { JournalFormats = [("chain", () => ChainJournal.Format)] };
+}

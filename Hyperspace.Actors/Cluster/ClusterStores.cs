@@ -1,0 +1,21 @@
+using Hyperspace.Actors.Cluster.Election;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
+
+namespace Hyperspace.Actors.Cluster;
+
+/// <summary>Declares the persistent data of a peer that uses a database or has several processes.</summary>
+public static class ClusterStores
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest =>
+        new(
+            new DataFile(ClusterCertificate.FileName, DataFileUses.Backup | DataFileUses.Export)
+            {
+                EnsureCreated = directory => ClusterCertificate.LoadOrCreate(directory, TimeProvider.System).Dispose(),
+            },
+            new DataFile(DatabaseOptions.MarkerFileName, DataFileUses.Backup | DataFileUses.Export),
+            new DataFile(FileCopies.TermFile)
+        );
+}

@@ -1,0 +1,21 @@
+using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Persistence;
+
+namespace Hyperspace.Actors.Learning;
+
+/// <summary>Declares the persistent data of the learning primitive.</summary>
+public static class LearningStores
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest =>
+        new(
+            new DataFile(ExperienceFile.FileName, DataFileUses.Backup, DataFileKind.Database)
+            {
+                FormatVersion = ExperienceFile.SchemaVersion,
+                SharedTables = () => ExperienceFile.Shared,
+            }
+        )
+        {
+            JournalFormats = [("learning", () => LearningJournal.Format)],
+        };
+}

@@ -1,0 +1,17 @@
+using Hyperspace.Actors.Persistence;
+
+namespace Hyperspace.Actors.Matrix;
+
+/// <summary>Declares the persistent data of the capability matrix.</summary>
+public static class MatrixStores
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest =>
+        new(
+            new DataFile(MatrixStore.FileName, DataFileUses.Backup, DataFileKind.Database)
+            {
+                FormatVersion = MatrixStore.Version,
+                SharedTables = () => MatrixStore.Shared,
+            }
+        );
+}

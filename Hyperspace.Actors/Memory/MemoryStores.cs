@@ -1,0 +1,20 @@
+using Hyperspace.Actors.Memory.Placement;
+using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Persistence;
+
+namespace Hyperspace.Actors.Memory;
+
+/// <summary>Declares the persistent data of the memory primitive.</summary>
+public static class MemoryStores
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest =>
+        new(
+            new DataFile(NoteStore.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => NoteStore.Shared },
+            new DataFile(NoteEncryption.FileName, DataFileUses.Backup | DataFileUses.Export)
+            {
+                EnsureCreated = directory => NoteEncryption.LoadOrCreate(directory).Dispose(),
+            },
+            new DataFile(UptimeFile.FileName, DataFileUses.Failover)
+        );
+}

@@ -1,0 +1,42 @@
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.SharedTables;
+
+namespace Hyperspace.Actors.Persistence;
+
+/// <summary>
+/// Declares the files, keys and journal formats of a component. Backup, key export, <c>doctor</c> and failover derive their lists from the manifests.
+/// Formats and shared tables are functions, so that reading a manifest does not initialize their types.
+/// </summary>
+/// <param name="Files">The component's files and folders in the data directory.</param>
+public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
+{
+    /// <summary>The component's journal formats. Builds compare the names, so a name must never change.</summary>
+    internal IReadOnlyList<(string Name, Func<JournalFormat> GetFormat)> JournalFormats { get; init; } = [];
+
+    /// <summary>Merges manifests into a single manifest, preserving their order.</summary>
+    public static StoreManifest Combine(params IReadOnlyList<StoreManifest> manifests) =>
+        new([.. manifests.SelectMany(manifest => manifest.Files)]) { JournalFormats = [.. manifests.SelectMany(manifest => manifest.JournalFormats)] };
+
+    /// <summary>Returns the entries that an operation includes, ordered by kind and then by declaration.</summary>
+    public IReadOnlyList<DataFile> GetFiles(DataFileUses use) => [.. Files.Where(file => file.Uses.HasFlag(use)).OrderBy(file => file.Kind)];
+
+    /// <summary>Returns the names of the entries of one kind that an operation includes.</summary>
+    public IReadOnlyList<string> GetNames(DataFileUses use, DataFileKind kind) => [.. GetFiles(use).Where(file => file.Kind == kind).Select(file => file.Name)];
+
+    /// <summary>
+    /// Returns the name and version of every event, snapshot and file format, for example <c>state/session-begun:1</c>. A process becomes the leader only if
+    /// its build has every format of the earlier leaders.
+    /// </summary>
+    public IReadOnlyList<string> GetFormats() =>
+        [
+            .. JournalFormats.SelectMany(journal => journal.GetFormat().Manifests.Select(manifest => $"{journal.Name}/{manifest}")),
+            .. Files.SelectMany(file => Enumerable.Range(1, file.FormatVersion).Select(version => $"{file.Name}:{version}")),
+            SharedStore.Format,
+        ];
+
+    /// <summary>Creates the local mirrors of all stores whose rows are in the peer's database, for a peer that uses a database.</summary>
+    /// <param name="dataDirectory">The directory that contains the mirror files.</param>
+    /// <param name="log">Receives messages about the progress of long operations, synchronization failures, and mirror files that were moved aside.</param>
+    public StoreMirrorSet CreateStoreMirrors(string dataDirectory, Action<string> log) =>
+        new([.. Files.Select(file => file.SharedTables?.Invoke()).OfType<SharedStore>()], dataDirectory, log);
+}

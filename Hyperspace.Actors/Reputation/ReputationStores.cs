@@ -1,0 +1,15 @@
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Replication;
+
+namespace Hyperspace.Actors.Reputation;
+
+/// <summary>Declares the persistent data of ratings and trust.</summary>
+public static class ReputationStores
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest =>
+        new(new DataFile(RecordStore.GetFileName(Ratings.SetName), DataFileUses.None, DataFileKind.Database))
+        {
+            JournalFormats = [("reputation", () => ReputationJournal.Format)],
+        };
+}

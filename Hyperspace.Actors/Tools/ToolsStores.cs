@@ -1,0 +1,16 @@
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Tools.Prices;
+using Hyperspace.Actors.Tools.Registry;
+
+namespace Hyperspace.Actors.Tools;
+
+/// <summary>Declares the persistent data of tools.</summary>
+public static class ToolsStores
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest =>
+        new(new DataFile(PriceQuotes.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => PriceQuotes.Shared })
+        {
+            JournalFormats = [("tools", () => ToolsJournal.Format)],
+        };
+}

@@ -1,0 +1,11 @@
+using Hyperspace.Actors.Persistence;
+
+namespace Hyperspace.Actors.Transport;
+
+/// <summary>Declares the persistent data of the network transport.</summary>
+public static class TransportStores
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest =>
+        new(new DataFile(PeersFile.FileName, DataFileUses.Backup | DataFileUses.Failover), new DataFile(RoutingTableFile.FileName));
+}

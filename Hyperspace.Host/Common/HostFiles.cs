@@ -1,0 +1,30 @@
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Client;
+
+namespace Hyperspace.Host.Common;
+
+/// <summary>Declares the files of the command line and of the process itself.</summary>
+internal static class HostFiles
+{
+    /// <summary>The name of the settings file.</summary>
+    public const string Configuration = "config.json";
+
+    /// <summary>The name of the file that configures the chains.</summary>
+    public const string Chains = "chains.json";
+
+    /// <summary>The name of the file that lists the runs imported from transcripts.</summary>
+    public const string ImportedRuns = "imported-runs";
+
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest =>
+        new(
+            new DataFile(Configuration, DataFileUses.Backup),
+            new DataFile(Chains, DataFileUses.Backup | DataFileUses.Export),
+            new DataFile(ImportedRuns, DataFileUses.Backup),
+            new DataFile(DataDirectoryLock.FileName),
+            new DataFile(PeerLocation.UrlFileName),
+            new DataFile(ApiPort.StandbyFileName),
+            new DataFile(BackgroundFiles.LogFileName),
+            new DataFile(BackgroundFiles.ArgumentsFileName)
+        );
+}

@@ -1,0 +1,47 @@
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Cluster;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Memory;
+using Hyperspace.Actors.Micropayments;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.State;
+using Hyperspace.Actors.Tasks;
+using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Transport;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.A2a;
+using Hyperspace.Host.Endpoints.AgentProtocol;
+using Hyperspace.Host.Endpoints.Remoting;
+
+namespace Hyperspace.Host.Process;
+
+/// <summary>The registry of all store manifests. A component that persists data must be listed here.</summary>
+internal static class PeerStores
+{
+    /// <summary>The combined manifest of a peer. It is built on each access, so a start without a database never builds it.</summary>
+    public static StoreManifest All =>
+        StoreManifest.Combine(
+            IdentityStore.Manifest,
+            JournalAccess.Manifest,
+            ClusterStores.Manifest,
+            TransportStores.Manifest,
+            ChainStores.Manifest,
+            StateStores.Manifest,
+            MicropaymentsStores.Manifest,
+            ReputationStores.Manifest,
+            ToolsStores.Manifest,
+            MatrixStores.Manifest,
+            LearningStores.Manifest,
+            MemoryStores.Manifest,
+            TasksStores.Manifest,
+            HostFiles.Manifest,
+            ApiToken.Manifest,
+            RemoteClientAllowlist.Manifest,
+            WebhookNotifier.Manifest,
+            ThreadStore.Manifest
+        );
+}

@@ -1,0 +1,82 @@
+using System.Reflection;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Host.Process;
+
+namespace Hyperspace.Tests.Host;
+
+/// <summary>Verifies that the registry of store manifests is complete, and pins the lists that backups and other builds depend on.</summary>
+public class PeerStoresTests
+{
+    [Fact]
+    public void Every_declared_manifest_is_registered_once()
+    {
+        Assert.Equal(NamesOf(StoreManifest.Combine(FindDeclared<StoreManifest>())), NamesOf(PeerStores.All));
+        Assert.Distinct(NamesOf(PeerStores.All));
+
+        static IEnumerable<string> NamesOf(StoreManifest manifest) =>
+            manifest.Files.Select(file => file.Name).Concat(manifest.JournalFormats.Select(journal => $"journal {journal.Name}")).Order(StringComparer.Ordinal);
+    }
+
+    [Fact]
+    public void Every_journal_format_is_listed_as_required_for_a_new_leader()
+    {
+        var known = PeerStores.All.GetFormats().Select(name => name[(name.IndexOf('/', StringComparison.Ordinal) + 1)..]).ToHashSet();
+        Assert.Empty(FindDeclared<JournalFormat>().SelectMany(format => format.Manifests).Except(known));
+    }
+
+    [Fact]
+    public void Every_shared_store_is_declared_with_its_file() =>
+        Assert.All(FindDeclared<SharedStore>(), store =>
+            Assert.Same(store, PeerStores.All.Files.Single(file => file.Name == store.FileName).SharedTables?.Invoke())
+        );
+
+    [Fact]
+    public void Format_names_of_earlier_builds_are_still_declared() =>
+        Assert.Superset(
+            "bridge chain charge fetch learning ledger micropayments reputation state tasks tools learning.db:1 matrix.db:1 rows:1".Split(' ').ToHashSet(),
+            PeerStores.All.GetFormats().Select(format => format.Split('/')[0]).ToHashSet()
+        );
+
+    [Theory]
+    [InlineData(
+        DataFileUses.Backup,
+        "identity.key wallet.key identity.binding memory.key cluster.pfx chains.json config.json challenge-key akka.pfx akka-clients.json database "
+            + "webhooks.json peers imported-runs threads prices.db matrix.db learning.db memory.db journal.db payments.db"
+    )]
+    [InlineData(
+        DataFileUses.Export,
+        "identity.key wallet.key identity.binding memory.key cluster.pfx challenge-key akka.pfx akka-clients.json chains.json api-token database"
+    )]
+    [InlineData(DataFileUses.Failover, "webhooks.json peers akka-clients.json memory-holders threads")]
+    [InlineData(DataFileUses.RequiredKey, "identity.key wallet.key")]
+    public void Operation_includes_exactly_the_expected_files(DataFileUses use, string names) =>
+        Assert.Equal(names.Split(' ').Order(StringComparer.Ordinal), PeerStores.All.GetFiles(use).Select(file => file.Name).Order(StringComparer.Ordinal));
+
+    [Fact]
+    public void Backup_copies_the_journals_last() =>
+        Assert.Equal(["journal.db", "payments.db"], PeerStores.All.GetFiles(DataFileUses.Backup).TakeLast(2).Select(file => file.Name));
+
+    [Fact]
+    public void Export_and_failover_include_only_kinds_that_they_can_copy()
+    {
+        Assert.All(PeerStores.All.GetFiles(DataFileUses.Export), file => Assert.Equal(DataFileKind.File, file.Kind));
+        Assert.DoesNotContain(PeerStores.All.GetFiles(DataFileUses.Failover), file => file.IsSqlite);
+    }
+
+    private static List<T> FindDeclared<T>()
+    {
+        List<T> declared =
+        [
+            .. from assembly in new[] { typeof(StoreManifest).Assembly, typeof(PeerStores).Assembly }
+            from type in assembly.GetTypes()
+            where !type.ContainsGenericParameters && type != typeof(PeerStores)
+            from property in type.GetProperties(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)
+            where property.PropertyType == typeof(T)
+            select (T)property.GetValue(null)!,
+        ];
+        Assert.NotEmpty(declared);
+        return declared;
+    }
+}
