@@ -35,12 +35,12 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
     }
 
     [Fact]
-    public async Task Readme_example_matches_the_tested_code()
+    public async Task SDK_guide_example_matches_the_tested_code()
     {
         var folder = Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..");
-        var readme = await File.ReadAllTextAsync(Path.Combine(folder, "README.md"));
+        var page = await File.ReadAllTextAsync(Path.Combine(folder, "docs", "sdk.md"));
         var tested = await File.ReadAllTextAsync(ThisFile());
-        var lines = readme.Split("```csharp\n")[1].Split("```")[0].Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var lines = page.Split("```csharp\n")[1].Split("```")[0].Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.All(lines.Skip(2), line => Assert.Contains(line, tested, StringComparison.Ordinal));
     }
 

@@ -99,10 +99,10 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     }
 
     [Fact]
-    public async Task Readme_calls_succeed_as_written()
+    public async Task Getting_started_calls_succeed_as_written()
     {
-        var readme = await File.ReadAllTextAsync(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..", "README.md"));
-        var calls = Regex.Matches(readme, "^rpc ((?:selfImproving|learning|matrix|reputation)\\.\\S+) +'(.*)'$", RegexOptions.Multiline);
+        var page = await File.ReadAllTextAsync(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..", "docs", "getting-started.md"));
+        var calls = Regex.Matches(page, "^rpc ((?:selfImproving|learning|matrix|reputation)\\.\\S+) +'(.*)'$", RegexOptions.Multiline);
         Assert.Equal(["selfImproving.recordTrajectory", "learning.context"], calls.Select(call => call.Groups[1].Value));
         foreach (Match call in calls)
         {

@@ -36,10 +36,10 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     }
 
     [SkippableFact]
-    public async Task Readme_sample_runs()
+    public async Task SDK_guide_sample_runs()
     {
-        var readme = await File.ReadAllTextAsync(Path.Combine(TypeScriptSdk.Source, "..", "..", "README.md"));
-        Assert.Equal("[true]", (await EvaluateAsync(readme.Split("```ts\n")[1].Split("```")[0], "[result.ok]")).ToJsonString());
+        var page = await File.ReadAllTextAsync(Path.Combine(TypeScriptSdk.Source, "..", "..", "docs", "sdk.md"));
+        Assert.Equal("[true]", (await EvaluateAsync(page.Split("```ts\n")[1].Split("```")[0], "[result.ok]")).ToJsonString());
     }
 
     [SkippableFact]

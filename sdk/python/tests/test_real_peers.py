@@ -133,8 +133,9 @@ class RealPeers(unittest.TestCase):
     def test_documentation_samples_run(self) -> None:
         self.find("code-review")
         folder = Path(__file__).resolve().parents[1]
-        for page in (folder / "README.md", folder / "../../docs/sdk.md", folder / "../../README.md"):
-            sample = page.read_text("utf-8").split("```python\n")[1].split("```")[0]
+        guide = folder / "../../docs/sdk.md"
+        for page, number in ((folder / "README.md", 1), (guide, 1), (guide, 2)):
+            sample = page.read_text("utf-8").split("```python\n")[number].split("```")[0]
             with self.subTest(page.name), contextlib.redirect_stdout(io.StringIO()):
                 self.assertTrue(self.run_sample(sample)["hyperspace"].node)
 
@@ -283,7 +284,7 @@ class RealPeers(unittest.TestCase):
 
     def test_settling_a_session_without_debt_fails(self) -> None:
         session = self.peer.state.begin(budget={"max": 1})
-        with self.assertRaisesRegex(Exception, "NOT_FOUND: .* has left no server unpaid"):
+        with self.assertRaisesRegex(Exception, "NOT_FOUND: .* has had no unpaid request"):
             self.peer.bridge.settle_mpp(session_id=session.id, amount=0.05, currency="USD")
 
     def test_concurrent_autostarts_share_one_peer_and_restart_it_after_a_crash(self) -> None:
