@@ -246,8 +246,12 @@ class RealPeers(unittest.TestCase):
         asyncio.run(run())
 
     def test_channel_pays_a_remote_peer(self) -> None:
-        payee = self.provider.node.info().peer_id
-        with self.peer.micropayments.channel.open(payee=payee, budget=5.0, currency="USDC") as channel:
+        # The other tests pay over the shared peer's channel, so exact totals need a separate payer.
+        provider = self.provider.node.info()
+        payer = self.start("payer", *NO_TOOLS, "--bootstrap", provider.listen[0])
+        self.addCleanup(payer.close)
+        eventually(lambda: payer.tool.discover(query="code-review"), "the provider")
+        with payer.micropayments.channel.open(payee=provider.peer_id, budget=5.0, currency="USDC") as channel:
             for memo in ("42 tokens generated", "42 more tokens"):
                 self.assertEqual("accepted", channel.pay(0.003, memo).outcome)
         self.assertEqual(("closed", 0.006, 4.994), (channel.phase, channel.settled, channel.refunded))
