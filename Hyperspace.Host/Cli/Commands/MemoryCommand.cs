@@ -14,7 +14,7 @@ internal static class MemoryCommand
     private static Command Store()
     {
         var text = new Argument<string>("TEXT") { Description = "The text of the note." };
-        var shared = new Option<bool>("--shared") { Description = "Make the note public. By default, only this peer can read it." };
+        var shared = new Option<bool>("--shared") { Description = "Make the note public (default: only this peer can read the note)." };
         var (session, tags) = (CreateSessionOption("The session that the note belongs to (default: none)."), CreateTagOption());
         return new Command("store", "Store a note.") { text, shared, session, tags }.WithApiCall(
             (parsed, client, ct) =>
@@ -70,9 +70,14 @@ internal static class MemoryCommand
     private static Command Forget()
     {
         var id = new Argument<string?>("ID") { Description = "The ID of the note to delete.", Arity = ArgumentArity.ZeroOrOne };
-        var session = CreateSessionOption("Delete all notes of this session (default: none).");
-        var all = new Option<bool>("--all") { Description = "Delete all your notes." };
-        return new Command("forget", "Permanently delete your notes from all peers.") { id, session, all }.WithApiCall(
+        var session = CreateSessionOption("Delete all notes of this session. Asks for confirmation.");
+        var all = new Option<bool>("--all") { Description = "Delete all your notes. Asks for confirmation." };
+        var command = new Command("forget", "Permanently delete your notes from all peers. Specify one of ID, --session or --all.")
+        {
+            id,
+            session,
+            all,
+        }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "memory.forget",
@@ -85,6 +90,11 @@ internal static class MemoryCommand
                     ct
                 ),
             Print.Fields
+        );
+        return command.WithDeleteConfirmation(parsed =>
+            parsed.GetValue(all) ? "all your notes"
+            : parsed.GetValue(session) is { } sessionId ? $"all notes of session {sessionId}"
+            : null
         );
     }
 
