@@ -17,12 +17,7 @@ internal static class ClusterCommand
     private const string Pipe = "-";
 
     public static Command Create() =>
-        new("cluster", "Manage a peer that runs as several processes with failover. Start each process with --cluster and --database.")
-        {
-            Export(),
-            Import(),
-            Status(),
-        };
+        new("cluster", "Manage a multi-process peer with failover. Start each process with --cluster and --database.") { Export(), Import(), Status() };
 
     private static Command Export()
     {
@@ -101,7 +96,10 @@ internal static class ClusterCommand
     private static Command Status()
     {
         var database = new DatabaseOption();
-        return new Command("status", "List the peer's processes with their roles and their numbers of running and served calls.")
+        database.Url.Description =
+            "The peer's PostgreSQL database, as postgres://USER:PASSWORD@HOST/NAME (default: from config.json). [env: HYPERSPACE_DATABASE]";
+        database.Cluster.Description = "The name of the peer's cluster (default: from config.json). [env: HYPERSPACE_CLUSTER]";
+        return new Command("status", "List the peer's processes with their states and call counts. Exits with code 1 if there is no responsive leader.")
         {
             database.Url,
             database.Cluster,
@@ -122,8 +120,9 @@ internal static class ClusterCommand
                     throw new CommandException(e.Message);
                 }
 
-                var rows = new JsonArray([.. members.Select(m => (JsonNode?)ToRow(m))]);
-                if (parsed.GetValue(CommonOptions.Json))
+                var json = parsed.GetValue(CommonOptions.Json);
+                var rows = new JsonArray([.. members.Select(m => (JsonNode?)ToRow(m, json))]);
+                if (json)
                 {
                     Console.Out.WriteLine(rows.ToJsonString(JsonText.Plain));
                 }
@@ -137,14 +136,17 @@ internal static class ClusterCommand
         );
     }
 
-    private static JsonObject ToRow(ProcessInfo member) =>
+    /// <summary>Returns a process's state. Scripts depend on the JSON values, so those differ from the table's labels.</summary>
+    private static (string Label, string Json) GetState(ProcessInfo member) =>
+        member.IsUnresponsive ? ("unresponsive", "silent")
+        : member.IsLeader ? ("leader", "runs the peer")
+        : member.IsMember ? ("member", "shares the work")
+        : ("follower", "stands by");
+
+    private static JsonObject ToRow(ProcessInfo member, bool json) =>
         new()
         {
-            ["state"] =
-                member.IsUnresponsive ? "silent"
-                : member.IsLeader ? "runs the peer"
-                : member.IsMember ? "shares the work"
-                : "stands by",
+            ["state"] = json ? GetState(member).Json : GetState(member).Label,
             ["host"] = member.Host,
             ["process"] = member.ProcessId,
             ["listen"] = member.Address,
