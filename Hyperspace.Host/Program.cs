@@ -2,16 +2,18 @@ using System.CommandLine;
 using Hyperspace.Host.Cli;
 using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Help;
 using Hyperspace.Host.Cli.Mcp;
 using Hyperspace.Host.Cli.Net;
 using Hyperspace.Host.Common;
 using Spectre.Console;
 
-var root = new RootCommand("Hyperspace: the gossiping agents protocol. Discover, run, settle, learn and gossip without a central server.")
+var root = new RootCommand("Hyperspace is a peer-to-peer network in which AI agents find tools, pay for calls and share lessons, without a central server.")
 {
     CommonOptions.Data,
     CommonOptions.Json,
 };
+ShowHelpAction.AddTo(root);
 
 // These three commands must start quickly. Creating the other commands would load their dependencies.
 switch (args)
@@ -36,19 +38,14 @@ switch (args)
 var parsed = root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
 if (parsed.Errors.Count > 0)
 {
-    var names =
-        parsed.CommandResult.Command == root
-            ? []
-            : parsed.CommandResult.Command.Parents.OfType<Command>().Where(c => c != root).Append(parsed.CommandResult.Command).Select(c => c.Name);
-    var commandPath = string.Join(' ', names.Prepend("hyperspace"));
-
     // The parser lists the allowed values on separate lines. Join them into one line.
     var errors = string.Join(
         ' ',
         parsed.Errors.Select(e => e.Message).Distinct().SelectMany(m => m.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
     );
-    var usage = CommandException.Usage($"{MisspelledOptions.GetSuggestion(parsed) ?? PasswordRedactor.Redact(errors)} See '{commandPath} --help'.");
-    return CommonOptions.ReportFailure(usage, args.Contains(CommonOptions.Json.Name));
+    var problem = MisspelledOptions.GetSuggestion(parsed) ?? PasswordRedactor.Redact(errors);
+    var usage = CommandException.Usage($"{problem} See '{parsed.CommandResult.Command.GetFullName()} --help'.");
+    return CommonOptions.ReportFailure(parsed, usage, args.Contains(CommonOptions.Json.Name));
 }
 
 if (Console.IsOutputRedirected)

@@ -95,7 +95,7 @@ public sealed class ClientCommandTests(PeerProcessFixture peer) : IClassFixture<
         string[] common = ["--data", peer.DataDirectory];
         Assert.Contains("find-pages", (await Cli.RunAsync(null, ["discover", "handbook", .. common])).Output, StringComparison.Ordinal);
         var cliResult = await Cli.RunAsync(null, ["discover", "handbook", "--max-price", "0.001", .. common]);
-        Assert.Equal(new CliResult(0, "1 tool matches, above maxPrice 0.001 USDC." + Environment.NewLine, ""), cliResult);
+        Assert.Equal(new CliResult(0, "1 tool matches, above --max-price 0.001 USDC." + Environment.NewLine, ""), cliResult);
         Assert.Contains("hyperspace connect", (await Cli.RunAsync(null, ["discover", "kubernetes", .. common])).Output, StringComparison.Ordinal);
 
         // With --json, standard output is still the documented array.

@@ -12,7 +12,6 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
 
     // The reputation command shows the same data, together with the reasons.
     private static readonly string[] MethodsWithoutCommand = ["reputation.get"];
-    private static readonly string[] BuildOnlyCommands = ["api-docs"];
 
     [ThoroughFact]
     public async Task Recorded_run_appears_in_the_context_and_the_curriculum()
@@ -69,25 +68,25 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     public async Task Every_learning_method_has_a_command_or_an_exemption_and_every_command_is_documented()
     {
         var root = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", ".."));
-        var verbs = string.Concat(Directory.EnumerateFiles(Path.Combine(root, "Hyperspace.Host", "CommandLine"), "*.cs").Select(File.ReadAllText));
+        var sources = string.Concat(Directory.EnumerateFiles(Path.Combine(root, "Hyperspace.Host", "Cli", "Commands"), "*.cs").Select(File.ReadAllText));
         string[] prefixes = ["selfImproving.", "learning.", "matrix.", "reputation."];
         var without = peer
             .Methods.Select(method => method.Name)
             .Where(name =>
-                Array.Exists(prefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)) && !verbs.Contains($"\"{name}\"", StringComparison.Ordinal)
+                Array.Exists(prefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal))
+                && !sources.Contains($"\"{name}\"", StringComparison.Ordinal)
             );
         Assert.Equal(MethodsWithoutCommand, without);
 
         var page = await File.ReadAllTextAsync(Path.Combine(root, "docs", "command-line.md"));
         var listed = CommandTree
             .GetLeafCommands(CommandTree.CreateRoot())
-            .Where(verb => !verb.Verb.Hidden)
-            .Select(verb => string.Join(' ', verb.Path))
-            .Except(BuildOnlyCommands)
+            .Where(leaf => !leaf.Command.Hidden)
+            .Select(leaf => string.Join(' ', leaf.Path))
             .ToList();
         Assert.Contains("curriculum", listed);
         Assert.Contains("ledger close-round", listed);
-        Assert.All(listed, verb => Assert.Matches($@"`{verb}[ `]", page));
+        Assert.All(listed, command => Assert.Matches($@"`{command}[ `]", page));
     }
 
     private static string Run(string input, int reward) =>

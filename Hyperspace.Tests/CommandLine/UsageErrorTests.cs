@@ -51,11 +51,13 @@ public class UsageErrorTests
     {
         const string Misspelled = "--no-such-option";
         var root = CommandTree.CreateRoot();
-        var verbs = CommandTree.GetLeafCommands(root).ToList();
-        Assert.True(verbs.Count > 40);
-        foreach (var (path, verb) in verbs)
+
+        // The handler of 'mcp install' validates the argument, so the parser reports no error.
+        var commands = CommandTree.GetLeafCommands(root).Where(leaf => leaf.Path is not ["mcp", "install"]).ToList();
+        Assert.True(commands.Count > 40);
+        foreach (var (path, command) in commands)
         {
-            var given = verb.Arguments.Select(Sample).ToList();
+            var given = command.Arguments.Select(Sample).ToList();
             var before = root.Parse([.. path, .. given]).Errors.Select(error => error.Message).ToList();
             for (var at = 0; at <= given.Count; at++)
             {

@@ -22,7 +22,7 @@ internal static class BackupCommands
         {
             Description = "The archive to create; must not exist. Use - to write to standard output, for example to pipe into an encryption tool.",
         };
-        return new Command("backup", "Back up a peer's keys, settings and databases to one file. The peer can keep running.") { file }.WithHandler(
+        return new Command("backup", "Back up the peer's keys, settings and databases to one file. The peer can keep running.") { file }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var (data, target) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);

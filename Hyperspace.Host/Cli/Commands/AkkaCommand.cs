@@ -13,12 +13,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class AkkaCommand
 {
     public static Command Create() =>
-        new("akka", "Manage access to this peer for your other Akka.NET actor systems. Requires a peer started with --akka-listen.")
-        {
-            Allow(),
-            Withdraw(),
-            List(),
-        };
+        new("akka", "Manage access for your Akka.NET actor systems. Requires a peer started with --akka-listen.") { Allow(), Withdraw(), List() };
 
     private static Command Allow()
     {

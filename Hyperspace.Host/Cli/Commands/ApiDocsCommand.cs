@@ -15,7 +15,9 @@ internal static class ApiDocsCommand
     public static Command Create()
     {
         var folder = new Argument<DirectoryInfo>("FOLDER") { Description = "The root folder of the repository." };
-        return new Command("api-docs", "Generate the reference documentation and OpenRPC contract of the local API.") { folder }.WithHandler(
+        var command = new Command("api-docs", "Generate the reference documentation and OpenRPC contract of the local API.") { folder };
+        command.Hidden = true;
+        return command.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 foreach (var (file, text) in await GenerateAsync(cancellationToken))

@@ -7,8 +7,8 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Help;
 using Hyperspace.Host.Cli.Options;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -43,22 +43,21 @@ internal static class ClientCommands
 
     private static Command Discover()
     {
-        var query = new Argument<string?>("QUERY")
-        {
-            Description = ApiRecord.GetHelp<ToolDiscover>(nameof(ToolDiscover.Query)),
-            Arity = ArgumentArity.ZeroOrOne,
-        };
+        var query = new Argument<string?>("QUERY") { Description = ApiHelp.For<ToolDiscover>(nameof(ToolDiscover.Query)), Arity = ArgumentArity.ZeroOrOne };
         var capability = new Option<string[]>("--capability")
         {
             Description = "Only show tools that have at least one of the specified tags. Can be repeated.",
             DefaultValueFactory = _ => [],
         };
-        var limit = new Option<int>("--limit") { Description = ApiRecord.GetHelp<ToolDiscover>(nameof(ToolDiscover.Limit)), DefaultValueFactory = _ => 10 };
-        var minScore = CreateFractionOption("--min-score", ApiRecord.GetHelp<ToolDiscover>(nameof(ToolDiscover.MinScore)));
-        var minReputation = CreateFractionOption("--min-reputation", ApiRecord.GetHelp<ToolDiscover>(nameof(ToolDiscover.MinReputation)));
+        var limit = new Option<int>("--limit") { Description = ApiHelp.For<ToolDiscover>(nameof(ToolDiscover.Limit)), DefaultValueFactory = _ => 10 };
+        var minScore = CreateFractionOption("--min-score", ApiHelp.For<ToolDiscover>(nameof(ToolDiscover.MinScore)));
+        var minReputation = CreateFractionOption("--min-reputation", ApiHelp.For<ToolDiscover>(nameof(ToolDiscover.MinReputation)));
         var maxPrice = new Option<string?>("--max-price") { Description = "The maximum price per call, in USDC (default: no limit)." };
         maxPrice.Validators.Add(r => ValidateAmount(r, r.GetValueOrDefault<string>()));
-        var command = new Command("discover", "Find tools in the local registry, then in the DHT, then through gossip.")
+        var command = new Command(
+            "discover",
+            "Find tools on the network. Searches the local registry, then the distributed hash table (DHT), then other peers through gossip."
+        )
         {
             query,
             capability,
@@ -93,7 +92,7 @@ internal static class ClientCommands
 
                 return found["tools"]!.DeepClone();
             },
-            result =>
+            (parsed, result) =>
             {
                 if (reason is null)
                 {
@@ -101,7 +100,7 @@ internal static class ClientCommands
                 }
                 else
                 {
-                    Console.Out.WriteLine(Print.EscapeLine(reason));
+                    Console.Out.WriteLine(ApiMessages.FormatError(parsed, reason));
                 }
             }
         );
@@ -119,24 +118,19 @@ internal static class ClientCommands
             Description = "The maximum price of the call (default: the price last shown by 'hyperspace discover' or paid by the last call).",
         };
         maxPrice.Validators.Add(r => ValidateAmount(r, r.GetValueOrDefault<string>()));
-        var key = new Option<string?>("--idempotency-key") { Description = ApiRecord.GetHelp<ToolInvoke>(nameof(ToolInvoke.IdempotencyKey)) };
+        var key = new Option<string?>("--idempotency-key")
+        {
+            Description =
+                "A key of 1 to 256 characters that makes the call safe to retry (default: none). A retry with the same key, tool and parameters "
+                + "returns the same result and is not charged again. If the result is no longer stored, the retry fails with ALREADY_SERVED.",
+        };
         var timeout = new Option<int>("--timeout-ms")
         {
-            Description = ApiRecord.GetHelp<ToolInvoke>(nameof(ToolInvoke.TimeoutMs)),
+            Description = ApiHelp.For<ToolInvoke>(nameof(ToolInvoke.TimeoutMs)),
             DefaultValueFactory = _ => 30_000,
         };
         var folder = ResultFiles.CreateOutOption();
-        var command = new Command("invoke", "Call a tool, and pay for the call if the tool has a price.")
-        {
-            tool,
-            parameters,
-            session,
-            budget,
-            maxPrice,
-            key,
-            timeout,
-            folder,
-        };
+        var command = new Command("invoke", "Call a tool and pay its price, if any.") { tool, parameters, session, budget, maxPrice, key, timeout, folder };
         return command.WithApiCall(
             (parsed, client, ct) =>
                 client.CallInSessionAsync(
@@ -175,7 +169,7 @@ internal static class ClientCommands
 
                 if (result["error"] is { } error)
                 {
-                    Console.Error.WriteLine(Print.EscapeLine(error.GetValue<string>()));
+                    Console.Error.WriteLine(ApiMessages.FormatError(parsed, error.GetValue<string>()));
                 }
 
                 Console.Error.WriteLine($"{(IsOk(result) ? "ok" : "failed")} in {result["durationMs"]} ms, cost {result["cost"]}");
@@ -186,7 +180,7 @@ internal static class ClientCommands
 
     private static Command Session()
     {
-        var command = new Command("session", "Manage sessions.");
+        var command = new Command("session", "Manage sessions and their budgets. A session limits the total cost of its calls and records them in a trace.");
         var budget = new Argument<string>("BUDGET") { Description = "The maximum amount that the session may spend, such as 5 or 0.25." };
         budget.Validators.Add(r => ValidateAmount(r, r.GetValueOrDefault<string>()));
         var currency = new Option<string>("--currency") { Description = "The budget's currency.", DefaultValueFactory = _ => "USDC" };

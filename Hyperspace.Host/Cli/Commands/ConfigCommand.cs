@@ -15,7 +15,7 @@ internal static class ConfigCommand
         var print = new Option<bool>("--print") { Description = "Print every setting with its value and source." };
         var command = new Command(
             "config",
-            $"Validate the settings from {ConfigurationFile.Name}, the environment and the command line. Accepts the same options as 'start'."
+            $"Validate the peer's settings. Reads {ConfigurationFile.Name}, the environment and the command line. Accepts the same options as 'start'."
         )
         {
             print,

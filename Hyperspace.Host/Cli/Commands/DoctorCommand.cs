@@ -23,7 +23,7 @@ internal static class DoctorCommand
         var options = new StartOptions();
         var command = new Command(
             "doctor",
-            "Diagnose problems with a running or stopped peer and suggest fixes. "
+            "Diagnose problems and suggest fixes. The peer can be running or stopped. "
                 + "For a peer that fails to start, pass the same options as to 'start' (default: the options of the last start)."
         );
         foreach (var option in options.All)

@@ -43,7 +43,7 @@ internal static class FetchCommand
         };
         var timeout = new Option<int>("--timeout-ms") { Description = "The response timeout, in milliseconds.", DefaultValueFactory = _ => 30_000 };
         var folder = ResultFiles.CreateOutOption();
-        var command = new Command("fetch", "Fetch a URL, and pay with MPP or x402 if the server requires payment.")
+        var command = new Command("fetch", "Fetch a URL and pay if the server requires payment. Supports the Machine Payments Protocol (MPP) and x402.")
         {
             url,
             method,

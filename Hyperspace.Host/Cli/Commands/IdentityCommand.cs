@@ -12,7 +12,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class IdentityCommand
 {
     public static Command Create() =>
-        new Command("identity", "Show the peer ID and wallet address, creating the keys if they do not exist.").WithHandler(
+        new Command("identity", "Show the peer ID and wallet address. Creates the keys if they do not exist.").WithHandler(
             (parsed, _) =>
             {
                 var identity = Load(parsed);

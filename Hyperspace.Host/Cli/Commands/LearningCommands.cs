@@ -37,7 +37,7 @@ internal static class LearningCommands
     private static Command Follow()
     {
         var taskType = CreateTaskTypeArgument();
-        return new Command("follow", "Follow a task type to receive other peers' runs and lessons for it.") { taskType }.WithApiCall(
+        return new Command("follow", "Subscribe to other peers' runs and lessons for a task type.") { taskType }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("learning.follow", new JsonObject { ["taskType"] = parsed.GetValue(taskType) }, ct),
             Print.Fields
         );
@@ -89,7 +89,7 @@ internal static class LearningCommands
     {
         var taskType = CreateTaskTypeArgument();
         var limit = CreateLimitOption(10);
-        return new Command("curriculum", "Suggest goals to practice next, based on which goals succeed only sometimes.") { taskType, limit }.WithApiCall(
+        return new Command("curriculum", "Suggest goals to practice next. Prefers goals that succeed only sometimes.") { taskType, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "selfImproving.curriculum",
@@ -104,10 +104,10 @@ internal static class LearningCommands
     {
         var taskType = CreateTaskTypeArgument();
         var input = new Argument<string?>("INPUT") { Description = "The input of the upcoming task.", Arity = ArgumentArity.ZeroOrOne };
-        var limit = new Option<int>("--limit") { Description = "The maximum number of playbook bullets.", DefaultValueFactory = _ => 8 };
-        var tokens = new Option<int?>("--tokens") { Description = "The maximum number of tokens, counted with o200k (default: no limit)." };
+        var limit = new Option<int>("--limit") { Description = "The maximum number of lessons.", DefaultValueFactory = _ => 8 };
+        var tokens = new Option<int?>("--tokens") { Description = "The maximum number of tokens, counted with the o200k tokenizer (default: no limit)." };
         var session = new Option<string?>("--session") { Description = "The session that the run will be recorded with (default: none)." };
-        return new Command("context", "Show the playbook bullets and example runs for the next run. Include the printed contextId when you record that run.")
+        return new Command("context", "Show lessons and examples for the next run. Include the printed contextId when you record that run.")
         {
             taskType,
             input,
@@ -142,7 +142,11 @@ internal static class LearningCommands
             CustomParser = ParseRun,
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "Show the data that would be shared, without recording the run." };
-        return new Command("record", "Record a run, sign it and share it with every peer that follows its task type.") { run, dryRun }.WithApiCall(
+        return new Command("record", "Record and share a run. The run is signed and sent to every peer that follows its task type.")
+        {
+            run,
+            dryRun,
+        }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(parsed.GetValue(dryRun) ? "selfImproving.preview" : "selfImproving.recordTrajectory", parsed.GetValue(run), ct),
             result =>

@@ -8,7 +8,13 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class MatrixCommand
 {
     public static Command Create() =>
-        new("matrix", "Search, vote on and register the tools, skills and agents that peers offer.") { Search(), Feedback(), Register(), Unregister() };
+        new("matrix", "Search and vote on tools, skills and agents. Also publishes this peer's own skills and agents.")
+        {
+            Search(),
+            Feedback(),
+            Register(),
+            Unregister(),
+        };
 
     private static Command Search()
     {

@@ -35,7 +35,7 @@ internal static class RatingCommands
         });
         var peer = new Option<string?>("--peer") { Description = "Rate the peer with this ID." };
         var session = new Option<string?>("--session") { Description = "Rate the peers that were paid in this session." };
-        var request = new Option<string?>("--request") { Description = "Rate the provider of the paid call whose receipt has this requestId." };
+        var request = new Option<string?>("--request") { Description = "Rate the provider of the paid call whose receipt has this request ID." };
         var command = new Command(
             "rate",
             "Rate a peer's service. Requires one of --peer, --session or --request. Ratings backed by a payment receipt are shared with other peers."

@@ -127,7 +127,10 @@ internal static class ServeCommand
             {
                 if (message["error"] is { } error)
                 {
-                    throw new CommandException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>() ?? ErrorCodes.Internal);
+                    throw new CommandException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>() ?? ErrorCodes.Internal)
+                    {
+                        JsonRpcCode = error["code"]?.GetValue<int>(),
+                    };
                 }
 
                 var parameters = message["params"];

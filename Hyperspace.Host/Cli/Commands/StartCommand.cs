@@ -28,7 +28,11 @@ internal static class StartCommand
         {
             Description = "Run the peer in the background and return when it is ready. Manage it with 'hyperspace logs' and 'hyperspace stop'.",
         };
-        var command = new Command(Name, "Start a peer, join the network and serve the local API.") { stopWithStdin, detach };
+        var command = new Command(Name, "Start a peer and join the network. The peer serves the local API, which most other commands call.")
+        {
+            stopWithStdin,
+            detach,
+        };
         foreach (var option in options.All)
         {
             command.Add(option);

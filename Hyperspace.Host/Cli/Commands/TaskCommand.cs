@@ -2,10 +2,8 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
-using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -23,7 +21,10 @@ internal static class TaskCommand
     private static Command Run()
     {
         var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
-        var type = new Option<string?>("--type") { Description = ApiRecord.GetHelp<RecursiveRun>(nameof(RecursiveRun.TaskType)) };
+        var type = new Option<string?>("--type")
+        {
+            Description = "The task type that a worker must serve, such as research (default: without --plan, the agent that best matches the task).",
+        };
         var plan = new Option<FileInfo?>("--plan") { Description = "A JSON file with the steps of a plan (default: none)." };
         var budget = new Option<string?>("--budget")
         {
@@ -62,7 +63,7 @@ internal static class TaskCommand
         var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
         return new Command(
             "plan",
-            "Generate a plan with the peer's planner model, without starting the task. Save the output and pass it to 'task run --plan'."
+            "Generate a plan without starting the task. Requires a peer started with --planner. Save the output and pass it to 'task run --plan'."
         )
         {
             task,
@@ -122,12 +123,17 @@ internal static class TaskCommand
 
     private static int GetExitCode(JsonNode? task) => task!["status"]!.GetValue<string>() == "failed" ? 1 : 0;
 
-    private static void PrintTask(JsonNode? task)
+    private static void PrintTask(ParseResult parsed, JsonNode? task)
     {
         var (status, steps) = (task!["status"]!.GetValue<string>(), task["steps"]!.AsArray());
         if (steps.Count > 1)
         {
-            Print.Table(steps.DeepClone(), ["id", "status", "work", "worker", "cost", "error"]);
+            foreach (var step in steps.Where(step => step!["error"] is not null))
+            {
+                step!["error"] = ApiMessages.Translate(parsed, step["error"]!.GetValue<string>());
+            }
+
+            Print.Table(steps, ["id", "status", "work", "worker", "cost", "error"]);
             Console.Out.WriteLine();
         }
 
@@ -138,7 +144,7 @@ internal static class TaskCommand
 
         var error = task["error"]?.GetValue<string>();
         Console.Error.WriteLine(
-            $"{task["taskId"]}: {status}, {task["spent"]} of {task["budget"]} USDC spent{(error is null ? "" : $". {Print.EscapeLine(error)}")}"
+            $"{task["taskId"]}: {status}, {task["spent"]} of {task["budget"]} USDC spent{(error is null ? "" : $". {ApiMessages.FormatError(parsed, error)}")}"
         );
     }
 

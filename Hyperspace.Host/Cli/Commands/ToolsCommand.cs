@@ -6,8 +6,8 @@ using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
-using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Help;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -29,8 +29,8 @@ internal static class ToolsCommand
 
     private static Command Add()
     {
-        var name = new Argument<string>("NAME") { Description = ApiRecord.GetHelp<ToolRegister>(nameof(ToolRegister.Name)) };
-        var description = new Argument<string>("DESCRIPTION") { Description = ApiRecord.GetHelp<ToolRegister>(nameof(ToolRegister.Description)) };
+        var name = new Argument<string>("NAME") { Description = ApiHelp.For<ToolRegister>(nameof(ToolRegister.Name)) };
+        var description = new Argument<string>("DESCRIPTION") { Description = ApiHelp.For<ToolRegister>(nameof(ToolRegister.Description)) };
         var url = new Option<string?>("--url")
         {
             Description =
@@ -38,10 +38,10 @@ internal static class ToolsCommand
                 + "Required unless --builtin is specified.",
         };
         var header = CreateKeyValueOption("--header", ':', "A header to send with each request, such as 'Authorization: Bearer …'. Can be repeated.");
-        var builtin = new Option<string?>("--builtin") { Description = ApiRecord.GetHelp<ToolProvider>(nameof(ToolProvider.Tool)) };
+        var builtin = new Option<string?>("--builtin") { Description = ApiHelp.For<ToolProvider>(nameof(ToolProvider.Tool)) };
         var folder = new Option<DirectoryInfo?>("--folder") { Description = "With --builtin, the folder whose files callers may read (default: none)." };
         var schema = new Option<FileInfo?>("--schema") { Description = "A file with the JSON Schema of the tool's parameters (default: accept any object)." };
-        var tokens = new Option<int>("--per-tokens") { Description = ApiRecord.GetHelp<ToolRegister>(nameof(ToolRegister.PerTokens)) };
+        var tokens = new Option<int>("--per-tokens") { Description = ApiHelp.For<ToolRegister>(nameof(ToolRegister.PerTokens)) };
         var (price, tags) = (CreatePriceOption(), CreateCapabilityOption());
         var command = new Command("add", "Offer a tool that is backed by your HTTP server or by a built-in tool.")
         {
@@ -258,7 +258,7 @@ internal static class ToolsCommand
 
     private static void PrintList(JsonNode? result) => Print.Table(result, Columns);
 
-    private static Argument<string> CreateNameArgument() => new("NAME") { Description = ApiRecord.GetHelp<ToolUnregister>(nameof(ToolUnregister.Name)) };
+    private static Argument<string> CreateNameArgument() => new("NAME") { Description = ApiHelp.For<ToolUnregister>(nameof(ToolUnregister.Name)) };
 
     private static Option<string> CreatePriceOption()
     {

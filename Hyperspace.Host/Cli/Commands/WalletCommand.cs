@@ -19,7 +19,7 @@ internal static class WalletCommand
 
     public static Command Create()
     {
-        var command = new Command("wallet", "Show the wallet address, creating the key if it does not exist.") { VerifyTyped() };
+        var command = new Command("wallet", "Show the wallet address. Creates the key if it does not exist.") { VerifyTyped() };
         return command.WithHandler(
             (parsed, _) =>
             {

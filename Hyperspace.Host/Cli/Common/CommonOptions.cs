@@ -39,11 +39,11 @@ internal static class CommonOptions
                 }
                 catch (CommandException e)
                 {
-                    return ReportFailure(e, parsed.GetValue(Json));
+                    return ReportFailure(parsed, e, parsed.GetValue(Json));
                 }
                 catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
                 {
-                    return ReportFailure(new CommandException("The command was canceled before it completed."), parsed.GetValue(Json));
+                    return ReportFailure(parsed, new CommandException("The command was canceled before it completed."), parsed.GetValue(Json));
                 }
             }
         );
@@ -97,7 +97,7 @@ internal static class CommonOptions
         );
 
     /// <summary>Prints a failure as JSON on stdout or as text on stderr, and returns the failure's exit code.</summary>
-    public static int ReportFailure(CommandException failure, bool json)
+    public static int ReportFailure(ParseResult parsed, CommandException failure, bool json)
     {
         if (json)
         {
@@ -110,7 +110,9 @@ internal static class CommonOptions
         }
         else
         {
-            Console.Error.WriteLine($"{failure.Code ?? "Error"}: {Print.EscapeLine(failure.Message)}");
+            // Only the peer's errors use the API's names.
+            var error = $"{failure.Code ?? "Error"}: {failure.Message}";
+            Console.Error.WriteLine(failure.JsonRpcCode is null ? Print.EscapeLine(error) : ApiMessages.FormatError(parsed, error));
         }
 
         return failure.ExitCode;

@@ -16,7 +16,11 @@ internal static class DemoCommand
             DefaultValueFactory = _ => new DirectoryInfo(Path.Combine(AppContext.BaseDirectory, "docs")),
         };
         var keep = new Option<bool>("--keep") { Description = "Keep the peers' data directories and logs." };
-        var command = new Command("demo", "Run a demo in which three local peers discover a tool, call it, pay, learn and gossip.") { documents, keep };
+        var command = new Command("demo", "Run a demo with three local peers. The peers discover a tool, call it, pay for the call and share lessons.")
+        {
+            documents,
+            keep,
+        };
         return command.WithHandler(
             async (parsed, cancellationToken) =>
             {

@@ -20,7 +20,7 @@ internal static class McpCommand
             Description = "A run ID that lets several processes share one budget and call history (default: a new ID per process). [env: HYPERSPACE_RUN]",
         };
         var pin = CreatePinOption();
-        return new Command(Name, "Run an MCP server over standard input and output. MCP clients start this command.")
+        return new Command(Name, "Connect an AI agent to the network over MCP. MCP clients start this command and use its standard input and output.")
         {
             budget,
             run,

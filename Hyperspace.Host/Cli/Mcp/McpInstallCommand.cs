@@ -21,7 +21,7 @@ internal static class McpInstallCommand
         };
         var yes = new Option<bool>("--yes", "-y") { Description = "Write the configuration without asking for confirmation." };
         var pin = McpCommand.CreatePinOption();
-        return new Command("install", "Add this server to an MCP client's configuration. Shows the change first.") { client, pin, yes }.WithHandler(
+        return new Command("install", "Add Hyperspace to an MCP client's configuration. Shows the change first.") { client, pin, yes }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;

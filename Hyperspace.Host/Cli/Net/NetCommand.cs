@@ -21,19 +21,23 @@ internal static class NetCommand
     {
         var listen = new Option<string[]>("--listen")
         {
-            Description = "Multiaddr to listen on; may be repeated (default: /ip4/127.0.0.1/tcp/0).",
+            Description = "A multiaddr to listen on. Can be repeated (default: /ip4/127.0.0.1/tcp/0).",
             AllowMultipleArgumentsPerToken = true,
         };
-        var seed = new Option<string?>("--seed") { Description = "Integer seed for a deterministic peer key. Use it for testing only." };
-        var protocol = new Option<string>("--dht-protocol") { Description = "DHT protocol id.", DefaultValueFactory = _ => new KademliaOptions().ProtocolId };
+        var seed = new Option<string?>("--seed") { Description = "An integer seed for a deterministic peer key, for testing only (default: a random key)." };
+        var protocol = new Option<string>("--dht-protocol")
+        {
+            Description = "The DHT protocol ID.",
+            DefaultValueFactory = _ => new KademliaOptions().ProtocolId,
+        };
         var mode = new Option<string>("--dht-mode")
         {
-            Description = "DHT mode: server, or client to query without storing records for other peers.",
+            Description = "The DHT mode: server, or client to query without storing records for other peers.",
             DefaultValueFactory = _ => "server",
         };
         var messageId = new Option<string>("--message-id")
         {
-            Description = "Gossip message id format: js, or spec (also used by go-libp2p).",
+            Description = "The format of gossip message IDs: js, or spec, which go-libp2p also uses.",
             DefaultValueFactory = _ => "js",
         };
         var command = new Command(

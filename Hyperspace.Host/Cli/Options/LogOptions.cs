@@ -13,14 +13,11 @@ internal sealed class LogOptions
 
     /// <summary>The <c>--log</c> option.</summary>
     public Option<string?> Level { get; } =
-        new("--log")
-        {
-            Description = "Minimum level to log to stderr: Debug, Information, Warning or Error (environment: HYPERSPACE_LOG; default: Information).",
-        };
+        new("--log") { Description = "The minimum level to log to stderr: Debug, Information, Warning or Error (default: Information). [env: HYPERSPACE_LOG]" };
 
     /// <summary>The <c>--log-format</c> option.</summary>
     public Option<string?> Format { get; } =
-        new("--log-format") { Description = "Log format: text, or json for one object per line (environment: HYPERSPACE_LOG_FORMAT; default: text)." };
+        new("--log-format") { Description = "The log format: text, or json for one object per line (default: text). [env: HYPERSPACE_LOG_FORMAT]" };
 
     /// <summary>Returns the log settings that the user selected.</summary>
     /// <exception cref="CommandException">The log level or format is invalid.</exception>

@@ -53,11 +53,6 @@ internal sealed class ApiRecord
     /// <summary>Returns whether a type is a record of the API contract.</summary>
     public static bool IsRecordType(Type type) => type.Assembly == typeof(MethodAttribute).Assembly && type is { IsClass: true, IsGenericType: false };
 
-    /// <summary>Returns a member's help text for use in CLI help.</summary>
-    /// <param name="member">The member's C# name.</param>
-    public static string GetHelp<TRequest>(string member) =>
-        For(typeof(TRequest)).Members.Single(m => m.Name.Equals(member, StringComparison.OrdinalIgnoreCase)).Help;
-
     /// <summary>Finds the index in <see cref="Members"/> of the member with the given JSON name.</summary>
     public bool TryFind(string name, out int index) => _indexByName.TryGetValue(name, out index);
 

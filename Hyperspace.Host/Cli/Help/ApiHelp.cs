@@ -1,0 +1,17 @@
+using System.Globalization;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+
+namespace Hyperspace.Host.Cli.Help;
+
+/// <summary>Derives the help of an option or argument from the API parameter that receives its value.</summary>
+internal static class ApiHelp
+{
+    /// <summary>Returns the description of a request's member, with its range and default value.</summary>
+    public static string For<TRequest>(string name)
+    {
+        var member = ApiRecord.For(typeof(TRequest)).Members.Single(m => m.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+        var range = member.Range is { } r ? string.Create(CultureInfo.InvariantCulture, $". Range: {r.Minimum} to {r.Maximum}") : "";
+        var defaultText = member.Default is { } value ? string.Create(CultureInfo.InvariantCulture, $" (default: {value})") : "";
+        return $"{member.Description.TrimEnd('.')}{range}{defaultText}.";
+    }
+}

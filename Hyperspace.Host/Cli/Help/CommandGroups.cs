@@ -1,0 +1,20 @@
+namespace Hyperspace.Host.Cli.Help;
+
+/// <summary>The groups of top-level commands in <c>hyperspace --help</c>. Commands are listed by name, so that this type does not load their code.</summary>
+internal static class CommandGroups
+{
+    /// <summary>The groups and their commands, in display order.</summary>
+    public static IReadOnlyList<(string Title, string[] Commands)> All { get; } =
+    [
+        ("Get started", ["demo", "start", "status", "stop", "dashboard", "mcp"]),
+        ("Tools", ["discover", "invoke", "tools", "matrix"]),
+        (
+            "Memory and learning",
+            ["memory", "learn", "task-types", "follow", "context", "record", "reflect", "playbook", "trajectories", "trajectory", "curriculum"]
+        ),
+        ("Tasks", ["task"]),
+        ("Money", ["session", "fetch", "income", "wallet", "channel", "ledger"]),
+        ("Network", ["peers", "connect", "identity", "reputation", "rate", "net"]),
+        ("Operations", ["doctor", "logs", "config", "backup", "restore", "cluster", "akka", "completion"]),
+    ];
+}

@@ -1,0 +1,134 @@
+using System.Collections;
+using System.CommandLine;
+using System.CommandLine.Completions;
+using System.Globalization;
+using System.Text;
+using Hyperspace.Host.Cli.Common;
+
+namespace Hyperspace.Host.Cli.Help;
+
+/// <summary>Formats a command's help: description, usage, subcommands, arguments, options and examples.</summary>
+internal static class HelpText
+{
+    private const int MaxLabelWidth = 26;
+
+    /// <summary>Returns a command's help, wrapped at the specified width. Examples are never wrapped, so that they can be copied.</summary>
+    public static string Format(Command command, int width)
+    {
+        var text = new StringBuilder();
+        AppendWrapped(text, command.Description!, 0, width);
+        text.AppendLine().AppendLine($"Usage: {FormatUsage(command)}");
+
+        var subcommands = command.Subcommands.Where(c => !c.Hidden).ToList();
+        var nameWidth = subcommands.Select(c => c.Name.Length).DefaultIfEmpty().Max();
+        var groups = command is RootCommand ? CommandGroups.All : [("Commands", [.. subcommands.Select(c => c.Name)])];
+        foreach (var (title, names) in groups)
+        {
+            var members = names.SelectMany(name => subcommands.Where(c => c.Name == name));
+            AppendSection(text, title, [.. members.Select(c => (c.Name.PadRight(nameWidth), GetSummary(c)))], width);
+        }
+
+        AppendSection(text, "Arguments", [.. command.Arguments.Select(a => (a.Name, Describe(a, a.HasDefaultValue ? a.GetDefaultValue() : null)))], width);
+        var inherited = GetAncestors(command).SelectMany(parent => parent.Options.Where(o => o.Recursive));
+        AppendSection(text, "Options", FormatOptions(command.Options), width);
+        AppendSection(text, "Global options", FormatOptions(inherited), width);
+
+        text.AppendLine().AppendLine("Examples:");
+        foreach (var example in CommandExamples.For(command))
+        {
+            text.AppendLine($"  hyperspace {example}");
+        }
+
+        if (subcommands.Count > 0)
+        {
+            text.AppendLine().AppendLine($"Run '{command.GetFullName()} <command> --help' for details.");
+        }
+
+        return text.ToString();
+    }
+
+    /// <summary>Returns the first sentence of a command's description, which is the command's line in a list of commands.</summary>
+    public static string GetSummary(Command command) => command.Description!.Split(". ")[0].TrimEnd('.');
+
+    private static IEnumerable<Command> GetAncestors(Command command) => command.Parents.OfType<Command>().SelectMany(p => GetAncestors(p).Prepend(p));
+
+    private static string FormatUsage(Command command)
+    {
+        var arguments = command.Arguments.Select(a =>
+            (a.Arity.MinimumNumberOfValues == 0 ? $" [{a.Name}]" : $" {a.Name}") + (a.Arity.MaximumNumberOfValues > 1 ? "..." : "")
+        );
+        var subcommand =
+            command.Subcommands.Count == 0 ? ""
+            : command.Action is null ? " <command>"
+            : " [<command>]";
+        return $"{command.GetFullName()}{subcommand}{string.Concat(arguments)} [options]";
+    }
+
+    private static List<(string Label, string Text)> FormatOptions(IEnumerable<Option> options) =>
+        [
+            .. options
+                .Where(o => !o.Hidden)
+                .Select(o => (FormatLabel(o), Describe(o, o.HasDefaultValue ? o.GetDefaultValue() : null) + (o.Required ? " Required." : ""))),
+        ];
+
+    private static string FormatLabel(Option option)
+    {
+        var names = string.Join(", ", option.Aliases.Where(alias => alias is ['-', not '?']).Append(option.Name));
+        if (option.ValueType == typeof(bool) || option.Arity.MaximumNumberOfValues == 0)
+        {
+            return names;
+        }
+
+        var choices = string.Join('|', option.GetCompletions(CompletionContext.Empty).Select(item => item.Label));
+        return $"{names} <{(choices.Length > 0 ? choices : option.Name.Split('-')[^1])}>";
+    }
+
+    /// <summary>Returns a symbol's description with the parser's default value, unless the description already states the default.</summary>
+    private static string Describe(Symbol symbol, object? defaultValue)
+    {
+        var description = symbol.Description!;
+        if (defaultValue is null or false or ICollection { Count: 0 } || description.Contains("(default: ", StringComparison.Ordinal))
+        {
+            return description;
+        }
+
+        var end = description.IndexOf(". [env: ", StringComparison.Ordinal) is >= 0 and var at ? at : description.TrimEnd('.').Length;
+        return description.Insert(end, string.Create(CultureInfo.InvariantCulture, $" (default: {defaultValue})"));
+    }
+
+    private static void AppendSection(StringBuilder text, string title, List<(string Label, string Text)> rows, int width)
+    {
+        if (rows.Count == 0)
+        {
+            return;
+        }
+
+        text.AppendLine().AppendLine($"{title}:");
+        var indent = Math.Min(MaxLabelWidth, rows.Max(row => row.Label.Length)) + 4;
+        foreach (var (label, description) in rows)
+        {
+            text.Append(label.Length > MaxLabelWidth ? $"  {label}{Environment.NewLine}{new string(' ', indent)}" : $"  {label}".PadRight(indent));
+            AppendWrapped(text, description, indent, width);
+        }
+    }
+
+    /// <summary>Appends a paragraph to a line that is already filled up to the indent.</summary>
+    private static void AppendWrapped(StringBuilder text, string paragraph, int indent, int width)
+    {
+        var column = indent;
+        foreach (var word in paragraph.Split(' '))
+        {
+            if (column > indent && column + 1 + word.Length > width)
+            {
+                text.AppendLine().Append(' ', indent);
+                column = indent;
+            }
+
+            var piece = column > indent ? $" {word}" : word;
+            text.Append(piece);
+            column += piece.Length;
+        }
+
+        text.AppendLine();
+    }
+}

@@ -1,0 +1,31 @@
+using System.CommandLine;
+using System.CommandLine.Help;
+using System.CommandLine.Invocation;
+using Hyperspace.Host.Cli.Common;
+
+namespace Hyperspace.Host.Cli.Help;
+
+/// <summary>The action of <c>--help</c>. It replaces the action of System.CommandLine, whose layout has no public extension points.</summary>
+internal sealed class ShowHelpAction : SynchronousCommandLineAction
+{
+    private const int MinWidth = 60;
+
+    public override bool ClearsParseErrors => true;
+
+    /// <summary>Makes <c>--help</c> use this action for the root command and all its subcommands.</summary>
+    public static void AddTo(RootCommand root)
+    {
+        var help = root.Options.OfType<HelpOption>().Single();
+        help.Description = "Show help for the command.";
+        help.Action = new ShowHelpAction();
+        root.Options.OfType<VersionOption>().Single().Description = "Show the version.";
+    }
+
+    public override int Invoke(ParseResult parseResult)
+    {
+        // A terminal of unknown size reports a width of 0.
+        var width = Console.IsOutputRedirected || Console.WindowWidth == 0 ? Print.UnlimitedWidth : Math.Max(MinWidth, Console.WindowWidth - 1);
+        parseResult.InvocationConfiguration.Output.Write(HelpText.Format(parseResult.CommandResult.Command, width));
+        return 0;
+    }
+}
