@@ -34,7 +34,7 @@ internal sealed record SessionRateLimitState(DateTimeOffset WindowStart, int Win
     /// <summary>Records the outcome of an operation.</summary>
     public SessionRateLimitState RecordCompletion(string operation, string? inputHash, TraceStep step)
     {
-        if (!step.Ok && Array.Exists(TransientErrorCodes, code => step.Error?.StartsWith(code, StringComparison.Ordinal) == true))
+        if (!step.Ok && Array.Exists(TransientErrorCodes, code => ErrorText.HasCode(step.Error, code)))
             return this;
         if (step.Ok || inputHash is null)
             return FailedCall is null ? this : this with { FailedCall = null, Failures = 0 };

@@ -102,11 +102,7 @@ public static class PeerTelemetry
     /// Returns the error code at the start of an error message as a tag value. Unknown codes become <see cref="Other"/>, because the message may come from
     /// another peer.
     /// </summary>
-    internal static string GetErrorTypeTag(string error)
-    {
-        var end = error.IndexOf(':', StringComparison.Ordinal);
-        return KnownCodes.TryGetValue(end < 0 ? error : error[..end], out var code) ? code : Other;
-    }
+    internal static string GetErrorTypeTag(string error) => KnownCodes.TryGetValue(ErrorText.GetCode(error), out var code) ? code : Other;
 
     /// <summary>Records the duration of a tool call.</summary>
     /// <param name="histogram">The histogram to record in.</param>

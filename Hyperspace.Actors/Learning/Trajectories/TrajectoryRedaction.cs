@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Guard;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
@@ -50,6 +51,6 @@ internal static class TrajectoryRedaction
     {
         step.Name = step.Name[(step.Name.LastIndexOf('/') + 1)..];
         (step.Input, step.Output) = ("", "");
-        step.Error = step.Error.Split(':')[0];
+        step.Error = ErrorText.GetCode(step.Error);
     }
 }

@@ -45,7 +45,7 @@ internal sealed class A2aException(A2aError error, string message) : Exception(m
                 ErrorCodes.InvalidParams or ErrorCodes.TooLarge or ErrorCodes.Conflict => A2aError.InvalidParams,
                 _ => A2aError.Internal,
             },
-            $"{refusal.Code}: {refusal.Message}"
+            refusal.ToErrorText()
         );
 
     /// <summary>Returns the JSON-RPC error object.</summary>

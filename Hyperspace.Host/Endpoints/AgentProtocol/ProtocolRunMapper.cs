@@ -61,7 +61,7 @@ internal static class ProtocolRunMapper
     }
 
     private static (string Code, string Message) GetError(TaskView task) =>
-        task.Error?.Split(": ", 2) is [var code, var message] ? (code, message)
+        ErrorText.Parse(task.Error ?? "") is { Code.Length: > 0 } error ? (error.Code, error.Message)
         : task.Status == WorkStatus.Canceled ? ("CANCELED", task.Error ?? "The run was canceled.")
         : (ErrorCodes.ToolFailed, task.Error ?? "The run failed.");
 }

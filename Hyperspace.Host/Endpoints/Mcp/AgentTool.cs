@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
@@ -65,7 +66,7 @@ internal abstract class AgentTool : McpServerTool
         }
         catch (HyperspaceException e)
         {
-            result = ErrorResult(e.Code is null ? e.Message : $"{e.Code}: {e.Message}");
+            result = ErrorResult(ErrorText.Format(e.Code ?? "", e.Message));
         }
         catch (JsonRpcException e)
         {
