@@ -75,7 +75,7 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
                 await ReleaseAsync(requestId, "The payee rejected the payment.").ConfigureAwait(false);
                 break;
             case Refusal { Code: not ErrorCodes.PaymentPending } refusal:
-                await ReleaseAsync(requestId, $"{refusal.Code}: {refusal.Message}").ConfigureAwait(false);
+                await ReleaseAsync(requestId, refusal.ToErrorText()).ConfigureAwait(false);
                 break;
             default:
                 await AskAsync(new SessionCommands.Resolve(_session, requestId)).ConfigureAwait(false);

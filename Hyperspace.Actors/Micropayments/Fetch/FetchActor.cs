@@ -324,8 +324,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             isPaid ? known.Amount : Amount.Zero(known.Amount.Currency),
             false,
             isPaid
-                ? $"{ErrorCodes.ToolFailed}: The payment was confirmed by {known.OutcomeSource}, but the server's response was lost."
-                : $"{ErrorCodes.PaymentRequired}: The payment authorization expired unused.",
+                ? ErrorText.Format(ErrorCodes.ToolFailed, $"The payment was confirmed by {known.OutcomeSource}, but the server's response was lost.")
+                : ErrorText.Format(ErrorCodes.PaymentRequired, "The payment authorization expired unused."),
             signed.Resource,
             null
         );

@@ -193,9 +193,9 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     {
         var ok = refusal is null && response is { IsSuccess: true };
         var error =
-            refusal is not null ? $"{refusal.Code}: {refusal.Message}"
+            refusal is not null ? refusal.ToErrorText()
             : ok ? null
-            : $"{ErrorCodes.ToolFailed}: The server returned HTTP {response?.Status}.";
+            : ErrorText.Format(ErrorCodes.ToolFailed, $"The server returned HTTP {response?.Status}.");
         return new TraceStep(
             0,
             "fetch",

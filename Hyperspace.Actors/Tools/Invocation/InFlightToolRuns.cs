@@ -108,12 +108,20 @@ internal sealed class InFlightToolRuns(
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
-            return new ToolOutcome { Ok = false, Error = $"{ErrorCodes.Timeout}: The tool did not finish within {maxDuration.TotalMinutes:0} minutes." };
+            return new ToolOutcome
+            {
+                Ok = false,
+                Error = ErrorText.Format(ErrorCodes.Timeout, $"The tool did not finish within {maxDuration.TotalMinutes:0} minutes."),
+            };
         }
         catch (Exception e) when (onUnhandledException is not null)
         {
             onUnhandledException(e);
-            return new ToolOutcome { Ok = false, Error = $"{ErrorCodes.Internal}: The tool failed because of an internal error on the provider." };
+            return new ToolOutcome
+            {
+                Ok = false,
+                Error = ErrorText.Format(ErrorCodes.Internal, "The tool failed because of an internal error on the provider."),
+            };
         }
     }
 }

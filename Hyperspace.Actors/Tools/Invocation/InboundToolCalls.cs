@@ -205,7 +205,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            error = $"{ErrorCodes.Timeout}: The stream was canceled before the tool finished.";
+            error = ErrorText.Format(ErrorCodes.Timeout, "The stream was canceled before the tool finished.");
         }
         finally
         {

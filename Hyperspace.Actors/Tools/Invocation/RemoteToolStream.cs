@@ -321,11 +321,9 @@ internal sealed class RemoteToolStream(
 
     /// <summary>Converts a tool's error string, which starts with an error code, to a refusal.</summary>
     private static Refusal ParseToolError(string error) =>
-        error.StartsWith($"{ErrorCodes.ToolFailed}: ", StringComparison.Ordinal)
-            ? new Refusal(ErrorCodes.ToolFailed, error[(ErrorCodes.ToolFailed.Length + 2)..])
-            : new Refusal(ErrorCodes.ToolFailed, error);
+        ErrorText.Parse(error) is { Code: ErrorCodes.ToolFailed } failure ? failure : new Refusal(ErrorCodes.ToolFailed, error);
 
-    private static string? FormatError(Refusal? error) => error is null ? null : $"{error.Code}: {error.Message}";
+    private static string? FormatError(Refusal? error) => error?.ToErrorText();
 
     private static string Truncate(string text) => Truncation.ToLength(text, 2000);
 }

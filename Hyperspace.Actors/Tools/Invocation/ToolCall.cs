@@ -158,7 +158,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     /// </summary>
     private Refusal AbandonReservation(Refusal timeoutRefusal)
     {
-        var step = CreateTraceStep(Amount.Zero(Currency.Usdc), ok: false, $"{timeoutRefusal.Code}: {timeoutRefusal.Message}", null);
+        var step = CreateTraceStep(Amount.Zero(Currency.Usdc), ok: false, timeoutRefusal.ToErrorText(), null);
         _ = services.AskSessionAsync(new SessionCommands.Release(command.SessionId, RequestId, step));
         return timeoutRefusal;
     }
@@ -172,7 +172,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     /// <param name="mayHaveRun">Whether the tool was called and its outcome is unknown. If true, the call's idempotency key remains in use.</param>
     protected async Task<Refusal> ReleaseAsync(Refusal refusal, bool mayHaveRun = false)
     {
-        var step = CreateTraceStep(Amount.Zero(Currency.Usdc), ok: false, $"{refusal.Code}: {refusal.Message}", null);
+        var step = CreateTraceStep(Amount.Zero(Currency.Usdc), ok: false, refusal.ToErrorText(), null);
         await CompleteReservationAsync(new SessionCommands.Release(command.SessionId, RequestId, step) { MayHaveRun = mayHaveRun }, isFree: true)
             .ConfigureAwait(false);
         return refusal;

@@ -66,7 +66,10 @@ internal sealed partial class ToolInvokeHandler
         var lost = new ToolOutcome
         {
             Ok = false,
-            Error = $"{ErrorCodes.ToolFailed}: The call failed, or the provider's process exited before the call finished. The payment was refunded.",
+            Error = ErrorText.Format(
+                ErrorCodes.ToolFailed,
+                "The call failed, or the provider's process exited before the call finished. The payment was refunded."
+            ),
         };
         var outcome = await RefundAsync(caller, request, paid, receipt, lost).ConfigureAwait(false);
         return outcome.Refund.IsEmpty ? null : outcome;

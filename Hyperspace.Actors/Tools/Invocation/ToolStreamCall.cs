@@ -116,7 +116,7 @@ internal sealed class LocalToolStream(InvocationServices services, ToolCommands.
 
                 if (!await DeliverAsync([token.Text], ++total, free, deadline).ConfigureAwait(false))
                 {
-                    return await CommitStreamAsync($"{ErrorCodes.Timeout}: The client stopped reading the stream.", free).ConfigureAwait(false);
+                    return await CommitStreamAsync(ErrorText.Format(ErrorCodes.Timeout, "The client stopped reading the stream."), free).ConfigureAwait(false);
                 }
             }
 

@@ -241,7 +241,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
                         };
                         break;
                     case MeteredEvent.Stopped stopped:
-                        (error, isCostKnown) = ($"{stopped.Refusal.Code}: {stopped.Refusal.Message}", stopped.IsCostKnown);
+                        (error, isCostKnown) = (stopped.Refusal.ToErrorText(), stopped.IsCostKnown);
                         break;
                     default:
                         throw new InvalidOperationException("Unexpected event type in a metered stream.");

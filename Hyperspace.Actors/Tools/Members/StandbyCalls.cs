@@ -100,7 +100,10 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeP
             {
                 Outcome = new()
                 {
-                    Error = $"{ErrorCodes.Internal}: The call failed because of an internal error. See the log of the process that ran the call.",
+                    Error = ErrorText.Format(
+                        ErrorCodes.Internal,
+                        "The call failed because of an internal error. See the log of the process that ran the call."
+                    ),
                 },
             };
         }

@@ -132,8 +132,10 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
         {
             yield return new ToolToken(
                 "",
-                $"{ErrorCodes.ToolFailed}: The endpoint "
-                    + $"{(response is null ? "is unreachable." : $"returned {(int)response.StatusCode} {response.ReasonPhrase}.")}"
+                ErrorText.Format(
+                    ErrorCodes.ToolFailed,
+                    "The endpoint " + $"{(response is null ? "is unreachable." : $"returned {(int)response.StatusCode} {response.ReasonPhrase}.")}"
+                )
             );
             yield break;
         }
@@ -145,7 +147,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
             var reason = encoding is null
                 ? UnknownCharset(type!)
                 : $"The endpoint returned {type!.MediaType}, which cannot be streamed as text. Register the tool without perTokens.";
-            yield return new ToolToken("", $"{ErrorCodes.ToolFailed}: {reason}");
+            yield return new ToolToken("", ErrorText.Format(ErrorCodes.ToolFailed, reason));
             yield break;
         }
 

@@ -39,7 +39,7 @@ internal sealed class TokenReader(Stream body, bool isEventStream)
             catch (Exception e) when (e is IOException or HttpRequestException or InvalidDataException)
             {
                 _ended = true;
-                return new ToolToken("", $"{ErrorCodes.ToolFailed}: The endpoint's stream failed: {e.Message}");
+                return new ToolToken("", ErrorText.Format(ErrorCodes.ToolFailed, $"The endpoint's stream failed: {e.Message}"));
             }
 
             _ended = line is null;
@@ -61,7 +61,7 @@ internal sealed class TokenReader(Stream body, bool isEventStream)
             if (line is not null && !Append(line))
             {
                 _ended = true;
-                return new ToolToken("", $"{ErrorCodes.TooLarge}: The endpoint sent an event that exceeds {MaxTokenBytes} characters.");
+                return new ToolToken("", ErrorText.Format(ErrorCodes.TooLarge, $"The endpoint sent an event that exceeds {MaxTokenBytes} characters."));
             }
         }
 

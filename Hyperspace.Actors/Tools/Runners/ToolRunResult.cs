@@ -39,7 +39,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             ? run with
             {
                 Ok = false,
-                Error = $"{ErrorCodes.TooLarge}: {omitted}",
+                Error = ErrorText.Format(ErrorCodes.TooLarge, omitted),
             }
             : run;
     }
@@ -51,7 +51,10 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         string content = "",
         string? structured = null,
         IReadOnlyList<ContentBlock>? blocks = null
-    ) => Truncate(new ToolRunResult(false, content, structured, $"{code}: {Truncation.ToLength(message, MaxMessageLength)}") { Blocks = blocks ?? [] });
+    ) =>
+        Truncate(
+            new ToolRunResult(false, content, structured, ErrorText.Format(code, Truncation.ToLength(message, MaxMessageLength))) { Blocks = blocks ?? [] }
+        );
 
     /// <summary>Converts an outcome from another peer to a result, skipping parts that cannot be parsed.</summary>
     public static ToolRunResult FromOutcome(ToolOutcome outcome)

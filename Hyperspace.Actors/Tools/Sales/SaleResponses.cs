@@ -110,7 +110,7 @@ internal static class SaleResponses
 
     /// <summary>Creates the response for a call that failed and was not charged.</summary>
     public static SaleResponse NotCharged(byte[] body, ToolOutcome outcome, VerifiedCharge charge) =>
-        new(outcome.Error.StartsWith(ErrorCodes.Timeout, StringComparison.Ordinal) ? 504 : 502, [NoStore, CreateRefundHeader(charge)], Json, body);
+        new(ErrorText.HasCode(outcome.Error, ErrorCodes.Timeout) ? 504 : 502, [NoStore, CreateRefundHeader(charge)], Json, body);
 
     /// <summary>Creates the header that confirms a final refund. MPP has no such receipt, so MPP payers also get the x402 header.</summary>
     public static (string, string) CreateRefundHeader(VerifiedCharge charge)

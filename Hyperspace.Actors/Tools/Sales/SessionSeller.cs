@@ -201,7 +201,7 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
                         yield return StreamEvents.NeedVoucher(credential.ChannelId, needed.Required, needed.Accepted, needed.Deposit);
                         break;
                     case MeteredEvent.Stopped stopped:
-                        error = $"{stopped.Refusal.Code}: {stopped.Refusal.Message}";
+                        error = stopped.Refusal.ToErrorText();
                         break;
                     default:
                         throw new InvalidOperationException("Unexpected event type in a metered stream without an allowance.");
@@ -218,7 +218,7 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
         calls.ReportServed(tool, view.PayerPeerId, tool.Definition.GetCost(tokens), time.GetElapsedTime(started), error ?? failed);
         if ((error ?? failed) is { } reason)
         {
-            yield return StreamEvents.Error(reason[..Math.Max(0, reason.IndexOf(':', StringComparison.Ordinal))], reason);
+            yield return StreamEvents.Error(ErrorText.GetCode(reason), reason);
         }
 
         yield return StreamEvents.Receipt(StreamEvents.CreateReceipt(credential, accepted, spent, tokens, time.GetUtcNow()));

@@ -292,9 +292,11 @@ internal sealed partial class ToolSeller(
             return new ToolOutcome
             {
                 Ok = false,
-                Error =
-                    $"{ErrorCodes.Timeout}: The tool did not finish "
-                    + $"{(limit.IsCancellationRequested ? $"within {ToolLimits.MaxRunDuration.TotalMinutes:0} minutes" : "before its payment expired")}.",
+                Error = ErrorText.Format(
+                    ErrorCodes.Timeout,
+                    "The tool did not finish "
+                        + $"{(limit.IsCancellationRequested ? $"within {ToolLimits.MaxRunDuration.TotalMinutes:0} minutes" : "before its payment expired")}."
+                ),
             };
         }
     }
