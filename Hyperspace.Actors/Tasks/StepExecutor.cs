@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Actors.Tasks.Routing;
@@ -9,13 +10,6 @@ using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
-
-/// <summary>The worker and input selected for a step.</summary>
-/// <param name="StepId">The id of the step.</param>
-/// <param name="Worker">The tool to call, or null if the step is a nested plan.</param>
-/// <param name="Input">The tool's parameters or the nested plan's input, as JSON text.</param>
-/// <param name="Price">The worker's price, or null if it is unknown.</param>
-internal sealed record StepRouted(string StepId, ToolId? Worker, string Input, Amount? Price = null);
 
 /// <summary>
 /// Executes the steps of a task. Each attempt selects a worker and calls it with a unique idempotency key, so retrying the call does not run it twice.
@@ -39,7 +33,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
     /// <param name="state">The state of the task.</param>
     /// <param name="step">The step to route.</param>
     /// <param name="declined">The workers that recently declined the step.</param>
-    public async Task<object> RouteAsync(TaskState state, StepState step, IReadOnlySet<ToolId> declined)
+    public async Task<Reply<StepRouted>> RouteAsync(TaskState state, StepState step, IReadOnlySet<ToolId> declined)
     {
         var (input, refusal) = StepInput.Resolve(step.Step.Input, state.GetStepOutput);
         if (input is null)
@@ -49,34 +43,27 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
 
         if (step.Step.Kind == StepKind.Plan)
         {
-            return new StepRouted(step.Step.Id, null, input);
+            return new StepRouted(null, input);
         }
 
         if (step.Step.Kind == StepKind.Tool && step.Step.Work.Contains('/', StringComparison.Ordinal))
         {
             var tool = new ToolId(step.Step.Work);
             return step.FailedWorkers.IsEmpty && !declined.Contains(tool)
-                ? new StepRouted(step.Step.Id, tool, input)
-                : new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error ?? "The tool is unreachable.");
+                ? new StepRouted(tool, input)
+                : new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error?.ToErrorText() ?? "The tool is unreachable.");
         }
 
-        var remaining = GetCostLimit(state, step);
-        return await workers.FindAsync(step, input, remaining, declined).ConfigureAwait(false) switch
+        var found = await workers.FindAsync(step, input, GetCostLimit(state, step), declined).ConfigureAwait(false);
+        if (found.IsRefused)
         {
-            DiscoveredTool worker when step.Step.Kind == StepKind.Tool => new StepRouted(step.Step.Id, worker.Id, input, worker.Definition.Price),
-            DiscoveredTool worker => new StepRouted(
-                step.Step.Id,
-                worker.Id,
-                WorkerInput.CreateParameters(worker.Definition.InputSchema, input, CreateOrigin(state, step)),
-                worker.Definition.Price
-            ),
-            var refused => refused,
-        };
-    }
+            return found.Refusal;
+        }
 
-    /// <summary>Executes a started step, or retrieves its outcome if it was already executed. Returns a response for <see cref="StepResult.From"/>.</summary>
-    public Task<object> CallAsync(TaskState state, StepState step) =>
-        step.Worker is { } worker ? CallToolAsync(state, step, worker) : RunSubtaskAsync(state, step);
+        var definition = found.Value.Definition;
+        var parameters = step.Step.Kind == StepKind.Tool ? input : WorkerInput.CreateParameters(definition.InputSchema, input, CreateOrigin(state, step));
+        return new StepRouted(found.Value.Id, parameters, definition.Price);
+    }
 
     /// <summary>Sends a cancellation to the worker or subtask that is executing a step.</summary>
     public async Task CancelAsync(TaskId task, StepState step)
@@ -88,16 +75,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
         }
         else
         {
-            await services.AskAsync<ActorKeys.Tasks>(new TaskCommands.Cancel(subtaskId), GracePeriod).ConfigureAwait(false);
+            await services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Cancel(subtaskId), GracePeriod).ConfigureAwait(false);
         }
     }
 
-    // The step names one tool, so there is no alternative. Waiting helps if the tool is busy, but not if it is too expensive.
-    private static bool IsBusy(string? error) =>
-        error?.StartsWith(ErrorCodes.RateLimited, StringComparison.Ordinal) == true
-        || error?.StartsWith(ErrorCodes.BridgeStarting, StringComparison.Ordinal) == true;
-
-    private async Task<object> CallToolAsync(TaskState state, StepState step, ToolId worker)
+    /// <summary>Calls the worker of a started step, or retrieves the outcome if the call was already made.</summary>
+    public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker)
     {
         var (remaining, limit) = (GetRemainingTime(state), GetCostLimit(state, step));
         var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
@@ -110,10 +93,11 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
             // Cap the price at its value when the worker was selected. A worker whose price has risen is ranked against the other workers again.
             MaxPrice = new ToolPrice(step.PriceMicro is { } price && price < limit.MicroUnits ? new Amount(price, limit.Currency) : limit),
         };
-        return await services.AskAsync<ActorKeys.Tools>(invoke, timeout + GracePeriod).ConfigureAwait(false);
+        return await services.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + GracePeriod).ConfigureAwait(false);
     }
 
-    private async Task<object> RunSubtaskAsync(TaskState state, StepState step)
+    /// <summary>Runs the nested plan of a started step, or joins its existing subtask, and waits for the outcome.</summary>
+    public async Task<Reply<TaskView>> RunSubtaskAsync(TaskState state, StepState step)
     {
         var (plan, refusal) = ResolvePlan(state, step);
         if (plan is null)
@@ -128,10 +112,15 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
             Lineage = TaskValidation.GetSubtaskLineage(state.Begun),
             Traceparent = state.Begun.Request.Traceparent,
         };
-        return await services.AskAsync<ActorKeys.Tasks>(new TaskCommands.Run(subtaskId, request), GracePeriod).ConfigureAwait(false) is Refusal refused
+        return
+            await services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(subtaskId, request), GracePeriod).ConfigureAwait(false)
+                is { IsRefused: true } refused
             ? refused
-            : await services.AskAsync<ActorKeys.Tasks>(new TaskCommands.Wait(subtaskId), GetRemainingTime(state) + GracePeriod).ConfigureAwait(false);
+            : await services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(subtaskId), GetRemainingTime(state) + GracePeriod).ConfigureAwait(false);
     }
+
+    // The step names one tool, so there is no alternative. Waiting helps if the tool is busy, but not if it is too expensive.
+    private static bool IsBusy(Refusal? error) => error?.Code is ErrorCodes.RateLimited or ErrorCodes.BridgeStarting;
 
     // Resolve the plan only if it is itself a reference to another step's output. References inside a plan point to that plan's own steps.
     private static (string? Plan, Refusal? Refusal) ResolvePlan(TaskState state, StepState step) =>

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Text;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
@@ -14,10 +15,10 @@ namespace Hyperspace.Actors.Tasks;
 /// <param name="Output">The step's output as JSON text, or null if the attempt did not succeed.</param>
 /// <param name="Error">The error, or null if the attempt succeeded.</param>
 /// <param name="Cost">The amount paid for the attempt.</param>
-internal sealed record StepResult(StepOutcome? End, string? Output, string? Error, Amount Cost)
+internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Error, Amount Cost)
 {
     /// <summary>Whether the worker cannot be reached, or cannot be queried for the status of the payment.</summary>
-    public bool IsWorkerUnreachable => End is null && Error?.StartsWith(ErrorCodes.Timeout, StringComparison.Ordinal) != true;
+    public bool IsWorkerUnreachable => End is null && Error?.Code != ErrorCodes.Timeout;
 
     // The worker did not start the step or is temporarily unavailable. These errors do not count as failures of the step.
     private static readonly FrozenSet<string> DeclinedCodes = FrozenSet.ToFrozenSet(
@@ -46,29 +47,41 @@ internal sealed record StepResult(StepOutcome? End, string? Output, string? Erro
         StringComparer.Ordinal
     );
 
-    /// <summary>Converts the response to a tool call or subtask into a step result.</summary>
-    /// <param name="response">An <see cref="InvocationResult"/>, <see cref="TaskView"/> or <see cref="Refusal"/>.</param>
+    /// <summary>Converts the reply to a tool call into a step result.</summary>
+    /// <param name="reply">The tool's result or the refusal.</param>
     /// <param name="schema">The JSON Schema that the output must match, or null to accept any output.</param>
     /// <param name="zero">A zero amount in the task's currency.</param>
-    public static StepResult From(object response, string? schema, Amount zero) =>
-        response switch
+    public static StepResult From(Reply<InvocationResult> reply, string? schema, Amount zero) =>
+        reply.Value switch
         {
-            InvocationResult { Ok: true } result => ValidateOutput(
-                result.Structured ?? JsonValue.Create(result.Content).ToText(),
-                schema,
-                NormalizeCost(zero, result.Cost)
-            ),
-            InvocationResult result => new StepResult(
+            null => From(reply.Refusal!, zero),
+            { Ok: true } result => ValidateOutput(result.Structured ?? JsonValue.Create(result.Content).ToText(), schema, NormalizeCost(zero, result.Cost)),
+            var result => new StepResult(
                 result.IsLost ? null : StepOutcome.Failed,
                 null,
-                result.Error ?? ErrorCodes.ToolFailed,
+                ErrorText.Parse(result.Error ?? ErrorCodes.ToolFailed),
                 NormalizeCost(zero, result.Cost)
             ),
-            TaskView { Status: WorkStatus.Completed } done => ValidateOutput(done.Output ?? "null", schema, done.Spent),
-            TaskView task => new StepResult(StepOutcome.Failed, null, task.Error ?? $"{ErrorCodes.ToolFailed}: The subtask was canceled.", task.Spent),
-            Refusal refusal => new StepResult(ClassifyError(refusal.Code), null, $"{refusal.Code}: {refusal.Message}", zero),
-            _ => throw new InvalidOperationException($"Unexpected response type for a step: {response.GetType().Name}."),
         };
+
+    /// <summary>Converts the reply of a subtask into a step result.</summary>
+    /// <param name="reply">The view of the ended subtask or the refusal.</param>
+    /// <param name="schema">The JSON Schema that the output must match, or null to accept any output.</param>
+    /// <param name="zero">A zero amount in the task's currency.</param>
+    public static StepResult From(Reply<TaskView> reply, string? schema, Amount zero) =>
+        reply.Value switch
+        {
+            null => From(reply.Refusal!, zero),
+            { Status: WorkStatus.Completed } done => ValidateOutput(done.Output ?? "null", schema, done.Spent),
+            var task => new StepResult(
+                StepOutcome.Failed,
+                null,
+                task.Error is { } error ? ErrorText.Parse(error) : new Refusal(ErrorCodes.ToolFailed, "The subtask was canceled."),
+                task.Spent
+            ),
+        };
+
+    private static StepResult From(Refusal refusal, Amount zero) => new(ClassifyError(refusal.Code), null, refusal, zero);
 
     private static StepOutcome? ClassifyError(string code) =>
         UnknownOutcomeCodes.Contains(code) ? null
@@ -80,9 +93,10 @@ internal sealed record StepResult(StepOutcome? End, string? Output, string? Erro
     {
         if (Encoding.UTF8.GetByteCount(output) is var bytes && bytes > TaskLimits.MaxOutputBytes)
         {
-            var error =
-                $"{ErrorCodes.TooLarge}: The step's output is {bytes} bytes; the maximum is {TaskLimits.MaxOutputBytes}. "
-                + $"Request less data, or request a URL instead.";
+            var error = new Refusal(
+                ErrorCodes.TooLarge,
+                $"The step's output is {bytes} bytes; the maximum is {TaskLimits.MaxOutputBytes}. Request less data, or request a URL instead."
+            );
 
             // Do not retry. The call was paid for, and another worker would charge for an equally large output.
             return new StepResult(StepOutcome.Fatal, null, error, cost);
@@ -100,8 +114,11 @@ internal sealed record StepResult(StepOutcome? End, string? Output, string? Erro
             : new StepResult(
                 StepOutcome.Failed,
                 null,
-                $"{ErrorCodes.ToolFailed}: The worker's output does not match the step's output schema: "
-                    + $"{string.Join("; ", errors).Replace("(the parameters)", "the output", StringComparison.Ordinal)}.",
+                new Refusal(
+                    ErrorCodes.ToolFailed,
+                    "The worker's output does not match the step's output schema: "
+                        + $"{string.Join("; ", errors).Replace("(the parameters)", "the output", StringComparison.Ordinal)}."
+                ),
                 cost
             );
     }

@@ -3,12 +3,14 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
 using Akka.Persistence;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
 
@@ -27,17 +29,14 @@ internal static class TaskMessages
 }
 
 /// <summary>
-/// The persistent actor for one task. The actor persists each step before executing it, and then persists the outcome. After a crash, a started step is resumed
-/// with its original idempotency key, so it is neither run nor paid for twice.
+/// The persistent actor for one task. <see cref="TaskExecution"/> makes the decisions; the actor executes their effects and tracks subscribers. Each step is
+/// persisted before it is executed. After a crash, a started step is resumed with its original idempotency key, so it is neither run nor paid for twice.
 /// </summary>
-internal sealed partial class TaskActor : JournaledActor, IWithTimers
+internal sealed class TaskActor : JournaledActor, IWithTimers
 {
     private static readonly TimeSpan UnstartedTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan WorkerDiscoveryTimeout = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan WorkerLease = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(60);
 
     private readonly TaskId _id;
     private readonly TaskServices _services;
@@ -47,37 +46,36 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
     private readonly List<IActorRef> _runCallers = [];
     private readonly List<IActorRef> _waiters = [];
     private readonly HashSet<IActorRef> _watchers = [];
-    private readonly Dictionary<string, StepRetryState> _retryStates = new(StringComparer.Ordinal);
-    private bool _isFunding;
-    private bool _isFunded;
-    private bool _isSettling;
     private bool _hasNotifiedWaiters;
     private Activity? _trace;
-    private TaskState? _state;
+    private TaskExecution _execution;
 
     public TaskActor(string id, TaskServices services, TaskBudget budget, StepExecutor executor)
         : base(GetPersistenceId(id), Journals.Default)
     {
         (_id, _services, _budget, _executor) = (new TaskId(id), services, budget, executor);
-        Recover<ITaskEvent>(evt => _state = TaskState.Apply(_state, evt));
+        _execution = new TaskExecution(_id);
+        Recover<ITaskEvent>(Apply);
         Recover<RecoveryCompleted>(_ => OnRecovered());
 
-        Command<TaskCommands.Run>(Run);
-        Command<TaskCommands.Get>(_ => Sender.Tell(_state is null ? NotFound() : View()));
+        Command<TaskCommands.Run>(run => Execute(_execution.Run(run.Request)));
+        Command<TaskCommands.Get>(_ => Sender.Tell(CreateReply()));
         Command<TaskCommands.Wait>(_ => Wait());
         Command<TaskCommands.Watch>(_ => Watch());
         Command<TaskCommands.Cancel>(_ => Cancel());
-        Command<TaskCommands.Resolve>(resolve => Sender.Tell(GetPaymentStatus(resolve)));
-        Command<TaskMessages.Resume>(_ => CloseStaleListEntry());
-        Command<TaskMessages.Progressed>(OnProgressed);
-        Command<BudgetResolved>(Begin);
-        Command<FundingCompleted>(OnFundingCompleted);
-        Command<RouteCompleted>(OnRouteCompleted);
-        Command<CallCompleted>(OnCallCompleted);
-        Command<ReplacementRouted>(OnReplacementRouted);
-        Command<Retry>(retry => OnRetry(retry.StepId));
-        Command<DeadlinePassed>(_ => End(new TaskEvents.Ended(WorkStatus.Failed, FormatTimeoutError(), Now)));
-        Command<SettlementCompleted>(OnSettlementCompleted);
+        Command<TaskCommands.Resolve>(resolve => Sender.Tell(_execution.GetPaymentStatus(resolve.ReservationId)));
+        Command<TaskMessages.Resume>(_ => Execute(_execution.CloseStaleListEntry(Now)));
+        Command<TaskMessages.Progressed>(m => Execute(_execution.OnProgressed(m.StepId, m.Peer, m.Progress)));
+        Command<BudgetResolved>(m => Execute(_execution.OnBudgetResolved(m.Request, Now)));
+        Command<FundingCompleted>(m => Execute(_execution.OnFunded(m.Refusal, _runCallers.Count > 0, Now)));
+        Command<RouteCompleted>(m => Execute(_execution.OnRouted(m.StepId, m.Route, Now)));
+        Command<ToolReplied>(m => Execute(_execution.OnToolReplied(m.StepId, m.Attempt, m.Reply, Now)));
+        Command<SubtaskReplied>(m => Execute(_execution.OnSubtaskReplied(m.StepId, m.Attempt, m.Reply, Now)));
+        Command<ReplacementRouted>(m => Execute(_execution.OnReplacementRouted(m.Search, m.Route, Now)));
+        Command<RetryDue>(m => Execute(_execution.OnRetryDue(m.StepId)));
+        Command<ContinueDue>(_ => Execute(_execution.Continue(Now)));
+        Command<DeadlinePassed>(_ => Execute(_execution.OnDeadlinePassed(Now)));
+        Command<SettlementCompleted>(m => Execute(_execution.OnSettled(m.Settlement)));
         Command<SettlingDelayed>(_ => NotifyWaiters());
         Command<Terminated>(terminated =>
         {
@@ -87,7 +85,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         Command<TaskListMessages.Acknowledged>(_ => { });
         Command<TrajectoryRecorded>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Task {0}: {1} {2}", _id, refusal.Code, refusal.Message));
-        Command<ReceiveTimeout>(_ => PassivateWhenDone());
+        Command<ReceiveTimeout>(_ => PassivateIfIdle());
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -130,208 +128,204 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
 
     protected override void ReplyWriteFailed()
     {
-        _runCallers.ForEach(runner => runner.Tell(WriteFailedReply));
-        _runCallers.Clear();
+        ReplyToRunCallers(WriteFailedReply);
         base.ReplyWriteFailed();
     }
 
     private void OnRecovered()
     {
-        if (_state is not null)
+        if (_execution.State is not null)
         {
             SetReceiveTimeout(IdleTimeout);
-            StartDeadline();
-            if (_state is { Ended: not null, Spent: null })
-            {
-                // A crash may have occurred before the workers received the cancellation.
-                CancelSteps([.. _state.GetRunningSteps()]);
-            }
+        }
 
-            Continue();
+        Execute(_execution.OnRecovered(Now));
+    }
+
+    private void Apply(ITaskEvent evt) => _execution = _execution.Apply(evt);
+
+    /// <summary>Adopts the state after a decision and executes its effects.</summary>
+    /// <param name="decided">The state after the decision.</param>
+    /// <param name="waiter">A caller that waits for the final view once the decision is persisted, and receives the refusal if the write fails.</param>
+    private void Execute(TaskExecution decided, IActorRef? waiter = null)
+    {
+        (_execution, var effects) = decided.TakeEffects();
+        foreach (var effect in effects)
+        {
+            Execute(effect, waiter);
         }
     }
 
-    private void Run(TaskCommands.Run run)
+    private void Execute(ITaskEffect effect, IActorRef? waiter)
     {
-        if (_state is { } state)
+        var state = _execution.State!;
+        switch (effect)
         {
-            var (existing, requested) = (state.Begun.Request, run.Request);
-            if (
-                (existing.Input, existing.TaskType, existing.Plan, existing.SessionId)
-                != (requested.Input, requested.TaskType, requested.Plan, requested.SessionId)
-            )
-            {
-                Sender.Tell(new Refusal(ErrorCodes.Conflict, $"Task {_id} already exists with a different request. Use a new id."));
-            }
-            else if (_isFunded || state.Ended is not null)
-            {
-                Sender.Tell(View());
-            }
-            else
-            {
+            case TaskEffects.Persist write:
+                PersistAllFor(waiter ?? ActorRefs.Nobody, write.Events, Apply, () => OnPersisted(write, waiter));
+                break;
+            case TaskEffects.ResolveBudget(var request):
+                PipeToSelf(_budget.ResolveBudgetAsync(request), resolved => new BudgetResolved(resolved));
+                break;
+            case TaskEffects.StartTrace(var request):
+                // Store the traceparent so that steps stay in the task's trace after a restart.
+                _trace = PeerTelemetry.StartTask(request);
+                Execute(_execution.Begin(request with { Traceparent = _trace?.Id ?? request.Traceparent }, Now));
+                break;
+            case TaskEffects.Fund(var begun):
+                FundAsync(begun).PipeTo(Self, success: refusal => new FundingCompleted(refusal), failure: e => new FundingCompleted(ReportException(e)));
+                break;
+            case TaskEffects.Route(var step, var excluded):
+                PipeToSelf(_executor.RouteAsync(state, step, excluded), route => new RouteCompleted(step.Step.Id, route));
+                break;
+            case TaskEffects.RouteReplacement search:
+                PipeToSelf(_executor.RouteAsync(state, search.Step, search.Excluded), route => new ReplacementRouted(search, route));
+                break;
+            case TaskEffects.CallTool(var step, var worker):
+                PipeToSelf(_executor.CallToolAsync(state, step, worker), reply => new ToolReplied(step.Step.Id, step.Attempt, reply));
+                break;
+            case TaskEffects.RunSubtask(var step):
+                PipeToSelf(_executor.RunSubtaskAsync(state, step), reply => new SubtaskReplied(step.Step.Id, step.Attempt, reply));
+                break;
+            case TaskEffects.CancelSteps(var steps):
+                CancelSteps(steps);
+                break;
+            case TaskEffects.Settle:
+                Settle(state);
+                break;
+            case TaskEffects.ScheduleRetry(var stepId, var delay):
+                Timers.StartSingleTimer($"step:{stepId}", new RetryDue(stepId), delay);
+                break;
+            case TaskEffects.ScheduleContinue(var delay):
+                Timers.StartSingleTimer(nameof(ContinueDue), new ContinueDue(), delay);
+                break;
+            case TaskEffects.ScheduleDeadline(var delay):
+                Timers.StartSingleTimer(nameof(DeadlinePassed), new DeadlinePassed(), delay);
+                break;
+            case TaskEffects.Finish(var ended):
+                Finish(ended);
+                break;
+            case TaskEffects.CloseListEntry(var entry):
+                _services.Registry.Get<TasksExtensions.TaskLists>().Tell(new TaskListMessages.Close(entry), Self);
+                break;
+            case TaskEffects.RecordTrajectory(var command):
+                if (_services.Registry.TryGet<ActorKeys.Learning>(out var learning))
+                {
+                    learning.Tell(command, Self);
+                }
+
+                break;
+            case TaskEffects.ReplyToSender(var refusal):
+                Sender.Tell(refusal ?? CreateReply());
+                break;
+            case TaskEffects.AddRunCaller:
                 _runCallers.Add(Sender);
-            }
-
-            return;
-        }
-
-        _runCallers.Add(Sender);
-        if (!_isFunding)
-        {
-            _isFunding = true;
-            PipeToSelf(_budget.ResolveBudgetAsync(run.Request), result => new BudgetResolved(result!));
-        }
-    }
-
-    /// <summary>Advances the task. Settles an ended task; otherwise funds the task and starts the steps that are ready.</summary>
-    private void Continue()
-    {
-        var state = _state!;
-        if (state.Ended is not null)
-        {
-            Settle();
-            return;
-        }
-
-        if (!_isFunded && !_isFunding)
-        {
-            Fund(state.Begun);
-        }
-
-        if (state.Steps.Exists(step => step.Status == WorkStatus.Failed))
-        {
-            // The task has failed, so do not start steps that are still waiting for a worker.
-            state.Steps.Where(step => step.Status == WorkStatus.Waiting).ToList().ForEach(step => _retryStates.Remove(step.Step.Id));
-        }
-
-        if (_isFunded)
-        {
-            foreach (var step in state.GetRunningSteps().Where(step => !_retryStates.ContainsKey(step.Step.Id)).ToList())
-            {
-                Call(step, new StepRetryState());
-            }
-        }
-
-        foreach (var step in state.GetReadySteps().Where(step => !_retryStates.ContainsKey(step.Step.Id)).ToList())
-        {
-            Route(step, new StepRetryState());
-        }
-
-        if (_retryStates.Count == 0 && state.DecideEnd(Now) is { } ended)
-        {
-            End(ended);
+                break;
+            case TaskEffects.ReplyToRunCallers(var refusal):
+                ReplyToRunCallers(refusal ?? CreateReply());
+                break;
+            case TaskEffects.NotifyWaiters:
+                NotifyWaiters();
+                break;
+            case TaskEffects.NotifyWatchers:
+                NotifyWatchers();
+                break;
+            default:
+                throw new InvalidOperationException($"Unexpected task effect: {effect.GetType().Name}.");
         }
     }
 
-    /// <summary>
-    /// Sends the final view to all waiting callers. Normally runs after the paying session has recorded the cost, so that its budget is correct for the
-    /// caller's next call.
-    /// </summary>
-    private void NotifyWaiters()
+    private void OnPersisted(TaskEffects.Persist write, IActorRef? waiter)
     {
-        _hasNotifiedWaiters = true;
-        var view = View();
-        foreach (var waiting in _runCallers.Concat(_waiters))
+        if (write.Events is [TaskEvents.Begun])
         {
-            waiting.Tell(view);
+            SetReceiveTimeout(IdleTimeout);
         }
 
-        _runCallers.Clear();
-        _waiters.Clear();
-        _watchers.Clear();
+        if (waiter is not null)
+        {
+            _waiters.Add(waiter);
+        }
+
+        NotifyWatchers();
+        Execute(_execution.OnPersisted(write, Now));
     }
 
-    private void NotifyWatchers()
+    private async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
     {
-        if (_watchers.Count > 0)
+        var add = new TaskListMessages.Add(new(_id, begun.Request.TaskType, begun.Request.SessionId, begun.At));
+        var listed = _services.AskAsync<TasksExtensions.TaskLists, TaskListMessages.Acknowledged>(add, ListTimeout);
+        var funded = _budget.FundAsync(begun);
+        await Task.WhenAll(listed, funded).ConfigureAwait(false);
+        return (await listed.ConfigureAwait(false)).Refusal ?? await funded.ConfigureAwait(false);
+    }
+
+    private void Settle(TaskState state)
+    {
+        var self = Self;
+        _budget
+            .SettleAsync(state, () => self.Tell(new SettlingDelayed()), _stopping.Token)
+            .PipeTo(
+                Self,
+                success: settlement => new SettlementCompleted(settlement),
+                failure: e =>
+                {
+                    if (e is not OperationCanceledException)
+                    {
+                        Log.Error(e, "Settlement of task {0} failed; retrying.", _id);
+                    }
+
+                    return new SettlementCompleted(null);
+                }
+            );
+    }
+
+    private void CancelSteps(IEnumerable<StepState> steps)
+    {
+        foreach (var step in steps)
         {
-            var view = View();
-            foreach (var watcher in _watchers)
-            {
-                watcher.Tell(view);
-            }
+            _executor.CancelAsync(_id, step).PipeTo(Self, success: () => new TaskListMessages.Acknowledged(_id), failure: ReportException);
         }
+
+        _services.Registry.Get<TasksExtensions.TaskLists>().Tell(new TaskListMessages.CancelAll(TaskServices.GetSessionId(_id)), ActorRefs.NoSender);
+    }
+
+    private void Finish(TaskEvents.Ended ended)
+    {
+        var error = ended.Error?.ToErrorText();
+        Log.Info("Task {0} ended: {1}{2}", _id, ended.Status, error is null ? "" : ", " + error);
+        PeerTelemetry.End(_trace, ended.Status == WorkStatus.Failed ? error ?? "" : null);
+        PeerTelemetry.Tasks.Add(1, new KeyValuePair<string, object?>("hyperspace.task.status", $"{ended.Status}"));
+        Timers.CancelAll();
+    }
+
+    /// <summary>Pipes an asynchronous reply to this actor. An unexpected exception becomes a refusal, so the task never waits forever.</summary>
+    private void PipeToSelf<T>(Task<Reply<T>> task, Func<Reply<T>, object> toMessage)
+        where T : class => task.PipeTo(Self, success: toMessage, failure: e => toMessage(ReportException(e)));
+
+    private Refusal ReportException(Exception e)
+    {
+        Log.Error(e, "Unexpected exception in an operation of task {0}.", _id);
+        return new Refusal(ErrorCodes.Internal, $"Internal error on this peer: {e.Message}");
     }
 
     private void Cancel()
     {
-        if (_state is null)
+        if (_execution.State is { Ended: null })
         {
-            Sender.Tell(NotFound());
-            return;
+            Execute(_execution.Cancel(Now), Sender);
         }
-
-        if (_state.Ended is not null)
+        else
         {
-            Sender.Tell(View());
-            return;
-        }
-
-        End(new TaskEvents.Ended(WorkStatus.Canceled, null, Now), Sender);
-    }
-
-    private void End(TaskEvents.Ended ended, IActorRef? replyTo = null)
-    {
-        if (_state is not { Ended: null } state)
-        {
-            return;
-        }
-
-        var running = state.GetRunningSteps().ToList();
-        PersistEvent(
-            [ended],
-            () =>
-            {
-                if (replyTo is not null)
-                {
-                    _waiters.Add(replyTo);
-                }
-
-                OnEnded(running);
-            },
-            replyTo
-        );
-    }
-
-    private void OnEnded(List<StepState> running)
-    {
-        Log.Info("Task {0} ended: {1}{2}", _id, _state!.Ended!.Status, _state.Ended.Error is { } error ? ", " + error : "");
-        PeerTelemetry.End(_trace, _state.Ended.Status == WorkStatus.Failed ? _state.Ended.Error ?? "" : null);
-        PeerTelemetry.Tasks.Add(1, new KeyValuePair<string, object?>("hyperspace.task.status", $"{_state.Ended.Status}"));
-        _retryStates.Clear();
-        Timers.CancelAll();
-        CancelSteps(running);
-        if (_state!.Begun.Request.SessionId is null)
-        {
-            NotifyWaiters();
+            Sender.Tell(CreateReply());
         }
     }
-
-    /// <summary>Pipes an asynchronous result to this actor. An unexpected exception becomes a refusal, so the task never waits forever.</summary>
-    private void PipeToSelf<T>(Task<T> task, Func<object?, object> message) =>
-        task.PipeTo(
-            Self,
-            success: result => message(result),
-            failure: e =>
-            {
-                Log.Error(e, "Unexpected exception in an operation of task {0}.", _id);
-
-                return message(new Refusal(ErrorCodes.Internal, $"Internal error on this peer: {e.Message}"));
-            }
-        );
-
-    private void PipeToSelf(Task task, Func<object?, object> message) =>
-        task.PipeTo(Self, success: () => message(null), failure: e => message(new Refusal(ErrorCodes.Internal, e.Message)));
 
     private void Wait()
     {
-        if (_state is null)
+        if (_execution.State is null || _hasNotifiedWaiters)
         {
-            Sender.Tell(NotFound());
-        }
-        else if (_state.Ended is not null && _hasNotifiedWaiters)
-        {
-            Sender.Tell(View());
+            Sender.Tell(CreateReply());
         }
         else
         {
@@ -341,56 +335,72 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
 
     private void Watch()
     {
-        Sender.Tell(_state is null ? NotFound() : View());
-        if (_state is { Ended: null } && _watchers.Add(Sender))
+        Sender.Tell(CreateReply());
+        if (_execution.State is { Ended: null } && _watchers.Add(Sender))
         {
             Context.Watch(Sender);
         }
     }
 
-    private void PersistEvent(ITaskEvent evt, Action? onPersisted = null) => PersistEvent([evt], onPersisted);
-
-    private void PersistEvent(IReadOnlyCollection<ITaskEvent> events, Action? onPersisted, IActorRef? replyTo = null) =>
-        PersistAllFor(
-            replyTo ?? ActorRefs.Nobody,
-            events,
-            written => _state = TaskState.Apply(_state, written),
-            () =>
-            {
-                NotifyWatchers();
-
-                onPersisted?.Invoke();
-
-                Continue();
-            }
-        );
-
-    private void StartDeadline()
+    private void ReplyToRunCallers(object reply)
     {
-        if (_state is { Ended: null } state)
+        _runCallers.ForEach(caller => caller.Tell(reply));
+        _runCallers.Clear();
+    }
+
+    private void NotifyWaiters()
+    {
+        _hasNotifiedWaiters = true;
+        var view = CreateReply();
+        ReplyToRunCallers(view);
+        _waiters.ForEach(waiter => waiter.Tell(view));
+        _waiters.Clear();
+        _watchers.Clear();
+    }
+
+    private void NotifyWatchers()
+    {
+        if (_watchers.Count > 0)
         {
-            var remaining = state.Begun.At + state.Begun.Request.Timeout - Now;
-            Timers.StartSingleTimer(nameof(DeadlinePassed), new DeadlinePassed(), remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero);
+            var view = CreateReply();
+            foreach (var watcher in _watchers)
+            {
+                watcher.Tell(view);
+            }
         }
     }
 
-    private void PassivateWhenDone()
+    private void PassivateIfIdle()
     {
-        if (_state is null ? !_isFunding : _state.Spent is not null)
+        if (_execution.IsIdle)
         {
             Context.Parent.Tell(new Passivate(StopEntity.Instance));
         }
     }
 
-    private TaskView View() => TaskProjections.ToView(_state!, id => _retryStates.GetValueOrDefault(id)?.Progress);
+    /// <summary>Returns the task's view, or a refusal if the task has not begun.</summary>
+    private object CreateReply() =>
+        _execution.GetView() ?? (object)new Refusal(ErrorCodes.NotFound, $"Task '{_id}' was not found on this peer. Call recursive.list to list the tasks.");
 
-    private Refusal NotFound() => new(ErrorCodes.NotFound, $"Task '{_id}' was not found on this peer. Call recursive.list to list the tasks.");
+    private sealed record BudgetResolved(Reply<TaskRequest> Request);
 
-    private string FormatTimeoutError() =>
-        $"{ErrorCodes.Timeout}: The task did not complete within {_state!.Begun.Request.Timeout.TotalMilliseconds:0} ms. "
-        + $"Its output contains the results of the completed steps.";
+    private sealed record FundingCompleted(Refusal? Refusal);
+
+    private sealed record RouteCompleted(string StepId, Reply<StepRouted> Route);
+
+    private sealed record ReplacementRouted(TaskEffects.RouteReplacement Search, Reply<StepRouted> Route);
+
+    private sealed record ToolReplied(string StepId, int Attempt, Reply<InvocationResult> Reply);
+
+    private sealed record SubtaskReplied(string StepId, int Attempt, Reply<TaskView> Reply);
+
+    private sealed record SettlementCompleted(TaskSettlement? Settlement);
 
     private sealed record SettlingDelayed : INotInfluenceReceiveTimeout;
+
+    private sealed record RetryDue(string StepId) : INotInfluenceReceiveTimeout;
+
+    private sealed record ContinueDue : INotInfluenceReceiveTimeout;
 
     private sealed record DeadlinePassed;
 }

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -16,18 +17,20 @@ internal sealed class TaskBudget(TaskServices services)
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>Resolves a request's budget and lineage from the paying session. Returns the updated request or a <see cref="Refusal"/>.</summary>
-    public async Task<object> ResolveBudgetAsync(TaskRequest request)
+    public async Task<Reply<TaskRequest>> ResolveBudgetAsync(TaskRequest request)
     {
         if (request.SessionId is not { } payer)
         {
             return request with { Budget = request.Budget ?? Amount.Zero(Currency.Usdc) };
         }
 
-        if (await services.AskSessionAsync(new SessionCommands.Get(payer)).ConfigureAwait(false) is var reply && reply is not SessionView session)
+        var reply = await services.AskSessionAsync<SessionView>(new SessionCommands.Get(payer)).ConfigureAwait(false);
+        if (reply.IsRefused)
         {
-            return reply;
+            return reply.Refusal;
         }
 
+        var session = reply.Value;
         var lineage = ReferenceEquals(request.Lineage, TaskLineage.None) ? WorkerInput.ParseLineage(session.Context) : request.Lineage;
         return request with { Budget = request.Budget ?? session.Budget.Remaining, Lineage = lineage, IsShared = request.IsShared && !lineage.IsPrivate };
     }
@@ -56,24 +59,24 @@ internal sealed class TaskBudget(TaskServices services)
     /// </summary>
     public async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
     {
-        var reserved = CreateReserveCommand(begun) is { } reserve ? services.AskSessionAsync(reserve) : Task.FromResult<object>(begun);
-        var opened = services.AskSessionAsync(CreateBeginCommand(begun));
+        var reserved = ReserveAsync(begun);
+        var opened = services.AskSessionAsync<SessionView>(CreateBeginCommand(begun));
         await Task.WhenAll(reserved, opened).ConfigureAwait(false);
-        return await reserved.ConfigureAwait(false) as Refusal ?? await opened.ConfigureAwait(false) as Refusal;
+        return await reserved.ConfigureAwait(false) ?? (await opened.ConfigureAwait(false)).Refusal;
     }
 
     /// <summary>
     /// Waits until none of the task's payments is open, then commits its cost to the paying session. Also waits a limited time for refunds of failed calls.
-    /// Returns the cost and whether the task read private files.
     /// </summary>
     /// <param name="state">The state of the ended task.</param>
     /// <param name="onDelayed">Called each time settlement has to wait.</param>
     /// <param name="stopping">A token that is canceled when this peer stops.</param>
     /// <exception cref="OperationCanceledException">This peer is stopping. Settlement resumes after the restart.</exception>
-    public async Task<(Amount Spent, bool IsPrivate)> SettleAsync(TaskState state, Action onDelayed, CancellationToken stopping)
+    public async Task<TaskSettlement> SettleAsync(TaskState state, Action onDelayed, CancellationToken stopping)
     {
         var begun = state.Begun;
-        var (spent, isPrivate) = await GetFinalCostAsync(begun, onDelayed, stopping).ConfigureAwait(false);
+        var settlement = await GetFinalCostAsync(begun, onDelayed, stopping).ConfigureAwait(false);
+        var spent = settlement.Spent;
         var step = new TraceStep(
             0,
             StepKinds.Task,
@@ -82,7 +85,7 @@ internal sealed class TaskBudget(TaskServices services)
             services.Time.GetUtcNow() - begun.At,
             spent,
             state.Ended!.Status == WorkStatus.Completed,
-            state.Ended.Error,
+            state.Ended.Error?.ToErrorText(),
             begun.Request.Input,
             state.GetOutput()
         );
@@ -90,49 +93,55 @@ internal sealed class TaskBudget(TaskServices services)
         {
             // A task whose funding failed may have no reservation.
             await PollUntilAsync(
-                    () => services.AskSessionAsync(commit),
-                    reply => reply is SessionView || (spent.IsZero && reply is Refusal { Code: not (ErrorCodes.Timeout or ErrorCodes.JournalFailed) }),
+                    commit,
+                    reply => !reply.IsRefused || (spent.IsZero && reply.Refusal.Code is not (ErrorCodes.Timeout or ErrorCodes.JournalFailed)),
                     onDelayed,
                     stopping
                 )
                 .ConfigureAwait(false);
         }
 
-        return (spent, isPrivate);
+        return settlement;
     }
 
-    private async Task<(Amount Spent, bool IsPrivate)> GetFinalCostAsync(TaskEvents.Begun task, Action onDelayed, CancellationToken stopping)
+    private async Task<Refusal?> ReserveAsync(TaskEvents.Begun begun) =>
+        CreateReserveCommand(begun) is { } reserve ? (await services.AskSessionAsync<Reserved>(reserve).ConfigureAwait(false)).Refusal : null;
+
+    private async Task<TaskSettlement> GetFinalCostAsync(TaskEvents.Begun task, Action onDelayed, CancellationToken stopping)
     {
         var (session, since) = (TaskServices.GetSessionId(task.Id), services.Time.GetTimestamp());
         var ended = await PollUntilAsync(
-                () => services.AskSessionAsync(new SessionCommands.End(session, null)),
-                reply => reply is SessionView or Refusal { Code: ErrorCodes.SessionNotFound },
+                new SessionCommands.End(session, null),
+                reply => reply.Refusal is null or { Code: ErrorCodes.SessionNotFound },
                 onDelayed,
                 stopping
             )
             .ConfigureAwait(false);
-        if (ended is Refusal)
+        if (ended.IsRefused)
         {
-            return (Amount.Zero(task.Budget.Currency), false);
+            return new TaskSettlement(Amount.Zero(task.Budget.Currency), false);
         }
 
-        var settled = (SessionView)(
-            IsSettled(ended)
-                ? ended
-                : await PollUntilAsync(() => services.AskSessionAsync(new SessionCommands.Get(session)), IsSettled, onDelayed, stopping).ConfigureAwait(false)
-        );
-        return (settled.Budget.Spent, settled.Trace.Any(step => step.Kind == StepKinds.Private));
+        var settled = (
+            IsSettled(ended) ? ended : await PollUntilAsync(new SessionCommands.Get(session), IsSettled, onDelayed, stopping).ConfigureAwait(false)
+        ).Value!;
+        return new TaskSettlement(settled.Budget.Spent, settled.Trace.Any(step => step.Kind == StepKinds.Private));
 
-        bool IsSettled(object reply) =>
-            reply is SessionView { Budget.Reserved.IsZero: true } view
+        bool IsSettled(Reply<SessionView> reply) =>
+            reply.Value is { Budget.Reserved.IsZero: true } view
             && (services.Time.GetElapsedTime(since) > RefundTimeout || view.Trace.All(step => step.Ok || step.Cost.IsZero));
     }
 
-    private async Task<object> PollUntilAsync(Func<Task<object>> query, Func<object, bool> isDone, Action onDelayed, CancellationToken stopping)
+    private async Task<Reply<SessionView>> PollUntilAsync(
+        ISessionMessage request,
+        Func<Reply<SessionView>, bool> isDone,
+        Action onDelayed,
+        CancellationToken stopping
+    )
     {
         for (var wait = InitialPollInterval; ; wait = wait * 2 < MaxPollInterval ? wait * 2 : MaxPollInterval)
         {
-            if (await query().ConfigureAwait(false) is var reply && isDone(reply))
+            if (await services.AskSessionAsync<SessionView>(request).ConfigureAwait(false) is var reply && isDone(reply))
             {
                 return reply;
             }

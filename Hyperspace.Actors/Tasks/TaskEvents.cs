@@ -1,3 +1,4 @@
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -21,10 +22,10 @@ internal static class TaskEvents
     }
 
     /// <summary>An attempt at a step ended.</summary>
-    public sealed record StepEnded(string StepId, int Attempt, StepOutcome End, string? Output, string? Error, Amount Cost, DateTimeOffset At) : ITaskEvent;
+    public sealed record StepEnded(string StepId, int Attempt, StepOutcome End, string? Output, Refusal? Error, Amount Cost, DateTimeOffset At) : ITaskEvent;
 
     /// <summary>The task ended. Steps that are still running may continue, and their cost is determined later.</summary>
-    public sealed record Ended(WorkStatus Status, string? Error, DateTimeOffset At) : ITaskEvent;
+    public sealed record Ended(WorkStatus Status, Refusal? Error, DateTimeOffset At) : ITaskEvent;
 
     /// <summary>The task's final cost was determined.</summary>
     public sealed record Settled(Amount Spent) : ITaskEvent;

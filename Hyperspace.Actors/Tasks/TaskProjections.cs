@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Tasks.Plans;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -21,7 +22,7 @@ internal static class TaskProjections
             state.Begun.At,
             state.Ended?.At,
             state.Ended is null ? null : state.GetOutput(),
-            state.Ended?.Error,
+            state.Ended?.Error?.ToErrorText(),
             [
                 .. state.Steps.Select(step => new TaskStepView(
                     step.Step.Id,
@@ -31,7 +32,7 @@ internal static class TaskProjections
                     step.Attempt,
                     step.Cost,
                     step.Output,
-                    step.Error,
+                    step.Error?.ToErrorText(),
                     getProgress(step.Step.Id)
                 )
                 {
@@ -62,7 +63,7 @@ internal static class TaskProjections
                             step.Cost,
                             ended.At - state.Begun.At,
                             step.Status == WorkStatus.Completed,
-                            step.Error
+                            step.Error?.ToErrorText()
                         )),
                 ],
                 state.GetOutput(),

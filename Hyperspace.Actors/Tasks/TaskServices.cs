@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
@@ -14,7 +15,8 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvide
     private static readonly TimeSpan SessionAskTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Sends a request to a registered actor and returns its reply. A timeout is returned as a refusal.</summary>
-    public async Task<object> AskAsync<TKey>(object message, TimeSpan timeout)
+    public async Task<Reply<TReply>> AskAsync<TKey, TReply>(object message, TimeSpan timeout)
+        where TReply : class
     {
         if (!Registry.TryGet<TKey>(out var actor))
         {
@@ -23,7 +25,7 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvide
 
         try
         {
-            return await actor.AskEntityAsync(message, timeout).ConfigureAwait(false);
+            return Reply<TReply>.FromMessage(await actor.AskEntityAsync(message, timeout).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {
@@ -32,7 +34,8 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvide
     }
 
     /// <summary>Sends a request to a session and returns its reply.</summary>
-    public Task<object> AskSessionAsync(ISessionMessage message) => AskAsync<ActorKeys.Sessions>(message, SessionAskTimeout);
+    public Task<Reply<TReply>> AskSessionAsync<TReply>(ISessionMessage message)
+        where TReply : class => AskAsync<ActorKeys.Sessions, TReply>(message, SessionAskTimeout);
 
     /// <summary>Returns the id of the session that holds a task's budget.</summary>
     public static SessionId GetSessionId(TaskId task) => new($"ses_{task}");

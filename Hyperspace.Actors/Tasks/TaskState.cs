@@ -26,7 +26,7 @@ internal sealed record StepState(
     ToolId? Worker,
     string? Input,
     string? Output,
-    string? Error,
+    Refusal? Error,
     Amount Cost
 )
 {
@@ -114,8 +114,7 @@ internal sealed record TaskState
     /// <summary>Returns the event that ends the task now, or null if the task continues or has already ended.</summary>
     public TaskEvents.Ended? DecideEnd(DateTimeOffset now) =>
         Ended is not null || GetRunningSteps().Any() || GetReadySteps().Any() ? null
-        : Steps.Find(step => step.Status == WorkStatus.Failed) is { } failed
-            ? new TaskEvents.Ended(WorkStatus.Failed, Begun.Request.Plan is null ? failed.Error : $"{failed.Error} (step '{failed.Step.Id}')", now)
+        : Steps.Find(step => step.Status == WorkStatus.Failed) is { } failed ? new TaskEvents.Ended(WorkStatus.Failed, GetTaskError(failed), now)
         : new TaskEvents.Ended(WorkStatus.Completed, null, now);
 
     /// <summary>Returns the step with the given id.</summary>
@@ -175,6 +174,9 @@ internal sealed record TaskState
             Outcomes = hasTried ? step.Outcomes.Add((step.Worker!.Value, ended.End == StepOutcome.Done)) : step.Outcomes,
         };
     }
+
+    private Refusal? GetTaskError(StepState failed) =>
+        Begun.Request.Plan is not null && failed.Error is { } error ? error with { Message = $"{error.Message} (step '{failed.Step.Id}')" } : failed.Error;
 
     private TaskState UpdateStep(string stepId, Func<StepState, StepState> change)
     {

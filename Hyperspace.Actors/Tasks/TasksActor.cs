@@ -50,7 +50,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
                 .PipeTo(
                     Sender,
                     Self,
-                    success: result => result,
+                    success: reply => reply.ToMessage(),
                     failure: e => new Refusal(ErrorCodes.Internal, $"Planning failed with an internal error: {e.Message}")
                 );
         });

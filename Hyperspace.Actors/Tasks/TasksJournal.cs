@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tasks.Journal;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -29,13 +30,13 @@ internal static class TasksJournal
                 m.Attempt,
                 (StepOutcome)m.End,
                 m.HasOutput ? m.Output : null,
-                m.HasError ? m.Error : null,
+                m.HasError ? ErrorText.Parse(m.Error) : null,
                 new Amount(m.CostMicro, Currency.Parse(m.Currency)),
                 FromTicks(m.AtTicks)
             ))
             .Map<TaskEvents.Ended, TaskEndedV1>("task-ended:1", ToMessage, m => new TaskEvents.Ended(
                 (WorkStatus)m.Status,
-                m.HasError ? m.Error : null,
+                m.HasError ? ErrorText.Parse(m.Error) : null,
                 FromTicks(m.AtTicks)
             ))
             .Map<TaskEvents.Settled, TaskSettledV1>(
@@ -120,14 +121,14 @@ internal static class TasksJournal
             AtTicks = record.At.UtcTicks,
         };
         SetIfNotNull(record.Output, value => message.Output = value);
-        SetIfNotNull(record.Error, value => message.Error = value);
+        SetIfNotNull(record.Error?.ToErrorText(), value => message.Error = value);
         return message;
     }
 
     private static TaskEndedV1 ToMessage(TaskEvents.Ended record)
     {
         var message = new TaskEndedV1 { Status = (int)record.Status, AtTicks = record.At.UtcTicks };
-        SetIfNotNull(record.Error, value => message.Error = value);
+        SetIfNotNull(record.Error?.ToErrorText(), value => message.Error = value);
         return message;
     }
 

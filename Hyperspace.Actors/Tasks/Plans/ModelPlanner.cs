@@ -32,12 +32,13 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
 
     /// <summary>Plans a task. Returns a <see cref="TaskPlanned"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="input">The task's input as JSON text.</param>
-    public async Task<object> PlanAsync(string input)
+    public async Task<Reply<TaskPlanned>> PlanAsync(string input)
     {
         var discover = new ToolCommands.Discover(null, [WorkerTags.Agent], null, null, MaxWorkers, SearchTimeout) { MinScore = 0 };
-        if (await services.AskAsync<ActorKeys.Tools>(discover, SearchTimeout * 3).ConfigureAwait(false) is var reply && reply is not DiscoveryResult found)
+        var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout * 3).ConfigureAwait(false);
+        if (found.IsRefused)
         {
-            return reply;
+            return found.Refusal;
         }
 
         var messages = new List<ChatMessage>
@@ -45,7 +46,8 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
             new(ChatRole.System, Instructions),
             new(
                 ChatRole.User,
-                $"<workers>\n{FormatWorkers(found.Tools)}</workers>\n<task>\n{input.Replace("</task>", "", StringComparison.OrdinalIgnoreCase)}\n</task>"
+                $"<workers>\n{FormatWorkers(found.Value.Tools)}</workers>\n"
+                    + $"<task>\n{input.Replace("</task>", "", StringComparison.OrdinalIgnoreCase)}\n</task>"
             ),
         };
         var lastError = new Refusal(ErrorCodes.ToolFailed, "");

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Actors.Tools.Discovery;
@@ -36,7 +37,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
     /// <param name="input">The step's input as JSON text.</param>
     /// <param name="limit">The maximum price.</param>
     /// <param name="declined">The workers that recently declined the step.</param>
-    public async Task<object> FindAsync(StepState step, string input, Amount limit, IReadOnlySet<ToolId> declined)
+    public async Task<Reply<DiscoveredTool>> FindAsync(StepState step, string input, Amount limit, IReadOnlySet<ToolId> declined)
     {
         var (work, isTool) = (step.Step.Work, step.Step.Kind == StepKind.Tool);
         string[] tags =
@@ -46,15 +47,16 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
 
         // Discovery may query other peers, so the task's text is not included.
         var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, MaxCandidates, SearchTimeout) { MinScore = 0 };
-        if (
-            await services.AskAsync<ActorKeys.Tools>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false) is var reply
-            && reply is not DiscoveryResult found
-        )
+        var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false);
+        if (found.IsRefused)
         {
-            return reply;
+            return found.Refusal;
         }
 
-        List<DiscoveredTool> capable = [.. found.Tools.Where(t => isTool ? t.Definition.Name == work : WorkerInput.IsSupportedBy(t.Definition.InputSchema))];
+        List<DiscoveredTool> capable =
+        [
+            .. found.Value.Tools.Where(t => isTool ? t.Definition.Name == work : WorkerInput.IsSupportedBy(t.Definition.InputSchema)),
+        ];
         List<DiscoveredTool> affordable = [.. capable.Where(IsAffordable)];
         List<DiscoveredTool> free = [.. affordable.Where(IsFree)];
         if (free.Count == 0 && !isTool && work.Length > 0)
@@ -78,11 +80,10 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
             return new ToolRanking(input, []).Rank(free).Concat(free).First();
         }
 
-        var records = await services.AskAsync<TasksExtensions.TaskLists>(new TaskListMessages.GetWorkers(work), GracePeriod).ConfigureAwait(false)
-            is TaskListMessages.Workers known
-            ? known.Records
-            : new Dictionary<ToolId, WorkerStats>();
-        return WorkerRanking.Rank(free, records)[0];
+        var known = await services
+            .AskAsync<TasksExtensions.TaskLists, TaskListMessages.Workers>(new TaskListMessages.GetWorkers(work), GracePeriod)
+            .ConfigureAwait(false);
+        return WorkerRanking.Rank(free, known.Value?.Records ?? new Dictionary<ToolId, WorkerStats>())[0];
 
         bool IsAffordable(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(limit));
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -27,7 +28,7 @@ internal static class WorkSessions
     /// <param name="assignment">The requested work.</param>
     /// <param name="isLocal">Whether the caller is this peer.</param>
     /// <param name="price">The price that a remote caller pays.</param>
-    public static async Task<object> BeginAsync(TaskServices services, WorkerCommands.Assign assignment, bool isLocal, Amount price)
+    public static async Task<Reply<WorkSession>> BeginAsync(TaskServices services, WorkerCommands.Assign assignment, bool isLocal, Amount price)
     {
         var origin = WorkerInput.ParseOrigin(assignment.Origin);
         var name = origin is { Task: { } task, Step: { } step }
@@ -44,15 +45,15 @@ internal static class WorkSessions
         {
             // Skip sessions that have ended (a failed attempt) or that have different terms (an earlier request).
             var session = new SessionId($"ses_{workId}_{n}");
-            var reply = await services.AskSessionAsync(new SessionCommands.Begin(session, null, budget, context)).ConfigureAwait(false);
-            if (reply is SessionView { Status: SessionStatus.Active })
+            var reply = await services.AskSessionAsync<SessionView>(new SessionCommands.Begin(session, null, budget, context)).ConfigureAwait(false);
+            if (reply.Value is { Status: SessionStatus.Active })
             {
                 return new WorkSession($"{workId}_{n}", session, IsDedicated: true);
             }
 
-            if (n == MaxSessions || reply is not (SessionView or Refusal { Code: ErrorCodes.Conflict }))
+            if (n == MaxSessions || reply.Refusal is { Code: not ErrorCodes.Conflict })
             {
-                return reply as Refusal ?? new Refusal(ErrorCodes.RateLimited, "This work was requested too many times. Submit a different request.");
+                return reply.Refusal ?? new Refusal(ErrorCodes.RateLimited, "This work was requested too many times. Submit a different request.");
             }
         }
     }

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Tasks.Routing;
@@ -53,7 +54,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(null)));
         Receive<FindOrphanedTools>(_ =>
         {
-            _services.AskAsync<ActorKeys.Tools>(new ToolCommands.List(), RegisterTimeout).PipeTo(Self);
+            _services.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), RegisterTimeout).PipeTo(Self, success: reply => reply.ToMessage());
         });
         Receive<ToolList>(WithdrawOrphanedTools);
         Receive<Refusal>(refusal => _log.Warning("Could not check for tools of disconnected agents: {0}", refusal.Message));
@@ -87,14 +88,14 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         {
             IsPriceOmitted = serve.IsPriceOmitted,
         };
-        _services.AskAsync<ActorKeys.Tools>(register, RegisterTimeout).PipeTo(Self, success: reply => new Registered(agent, serve, reply));
+        _services.AskAsync<ActorKeys.Tools, ToolRegistered>(register, RegisterTimeout).PipeTo(Self, success: reply => new Registered(agent, serve, reply));
     }
 
     private void OnRegistered(Registered registered)
     {
-        if (registered.Reply is not ToolRegistered tool)
+        if (registered.Reply.Value is not { } tool)
         {
-            registered.Agent.Tell(registered.Reply);
+            registered.Agent.Tell(registered.Reply.Refusal);
             return;
         }
 
@@ -155,7 +156,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         if (_state.WasCanceled(assign))
         {
             // A cancellation can arrive before its call.
-            Sender.Tell(new TaskDone(null, $"{ErrorCodes.ToolFailed}: The task was canceled."));
+            Sender.Tell(new TaskDone(null, ErrorText.Format(ErrorCodes.ToolFailed, "The task was canceled.")));
         }
         else if (_state.FindByCaller(assign.Peer, assign.WorkId) is not { } known)
         {
@@ -168,7 +169,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
         else
         {
-            Sender.Tell(new TaskDone(null, $"{ErrorCodes.Conflict}: You already submitted a different task with this id. Use a new id."));
+            Sender.Tell(new TaskDone(null, ErrorText.Format(ErrorCodes.Conflict, "You already submitted a different task with this id. Use a new id.")));
         }
     }
 
@@ -200,15 +201,14 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         if (!_state.WorkItems.TryGetValue(begun.WorkId, out var work))
         {
             // The work was canceled while its session was starting.
-            if (begun.Reply is WorkSession { IsDedicated: true } unused)
+            if (begun.Reply.Value is { IsDedicated: true } unused)
             {
                 EndSession(unused.SessionId);
             }
         }
-        else if (begun.Reply is not WorkSession session)
+        else if (begun.Reply.Value is not { } session)
         {
-            var refusal = (Refusal)begun.Reply;
-            End(work, new TaskDone(null, $"{refusal.Code}: {refusal.Message}"));
+            End(work, new TaskDone(null, begun.Reply.Refusal!.ToErrorText()));
         }
         else if (_state.WorkItems.TryGetValue(session.WorkId, out var same))
         {
@@ -258,7 +258,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         if (work is not null)
         {
             work.Agent?.Tell(new TaskCanceled(work.Id));
-            End(work, new TaskDone(null, work.Session is null ? $"{ErrorCodes.ToolFailed}: The task was canceled." : null));
+            End(work, new TaskDone(null, work.Session is null ? ErrorText.Format(ErrorCodes.ToolFailed, "The task was canceled.") : null));
         }
     }
 
@@ -278,7 +278,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     private void EndSession(SessionId session)
     {
         _services.Registry.Get<TasksExtensions.TaskLists>().Tell(new TaskListMessages.CancelAll(session), ActorRefs.NoSender);
-        _services.AskSessionAsync(new SessionCommands.End(session, null)).PipeTo(Self, success: _ => new IgnoredReply());
+        _services.AskSessionAsync<SessionView>(new SessionCommands.End(session, null)).PipeTo(Self, success: _ => new IgnoredReply());
     }
 
     private void OnAgentDisconnected(IActorRef agent)
@@ -311,11 +311,11 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         _log.Info("No agent is serving task type '{0}'; withdrawing its tool.", taskType);
         foreach (var work in _state.WorkItems.Values.Where(w => w.Agent is null && w.Request.TaskType == taskType).ToList())
         {
-            End(work, new TaskDone(null, $"{ErrorCodes.ToolFailed}: The agent that was running the task disconnected."));
+            End(work, new TaskDone(null, ErrorText.Format(ErrorCodes.ToolFailed, "The agent that was running the task disconnected.")));
         }
 
         _services
-            .AskAsync<ActorKeys.Tools>(new ToolCommands.Unregister(WorkerSearch.GetToolName(taskType)), RegisterTimeout)
+            .AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(WorkerSearch.GetToolName(taskType)), RegisterTimeout)
             .PipeTo(Self, success: _ => new IgnoredReply());
         _services.Registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Unsubscribe(Topics.Tasks(taskType)));
     }
@@ -323,9 +323,9 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     private static Refusal NotFound(string workId) =>
         new(ErrorCodes.NotFound, $"Task '{workId}' is not awaiting a result because it has completed or was canceled. Discard the result.");
 
-    private sealed record Registered(IActorRef Agent, WorkerCommands.Serve Serve, object Reply);
+    private sealed record Registered(IActorRef Agent, WorkerCommands.Serve Serve, Reply<ToolRegistered> Reply);
 
-    private sealed record SessionBegun(string WorkId, object Reply);
+    private sealed record SessionBegun(string WorkId, Reply<WorkSession> Reply);
 
     private sealed record ReconnectTimedOut(string TaskType);
 

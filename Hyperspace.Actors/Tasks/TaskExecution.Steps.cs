@@ -1,0 +1,184 @@
+using System.Collections.Immutable;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tasks;
+
+/// <summary>The worker and input selected for a step.</summary>
+/// <param name="Worker">The tool to call, or null if the step is a nested plan.</param>
+/// <param name="Input">The tool's parameters or the nested plan's input, as JSON text.</param>
+/// <param name="Price">The worker's price, or null if it is unknown.</param>
+internal sealed record StepRouted(ToolId? Worker, string Input, Amount? Price = null);
+
+/// <content>Decides when steps are routed, called, retried and ended.</content>
+internal sealed partial record TaskExecution
+{
+    /// <summary>The time for which an unreachable worker retains its step, and for which a later attempt searches for a worker.</summary>
+    private static readonly TimeSpan WorkerLease = TimeSpan.FromSeconds(60);
+
+    private static readonly TimeSpan WorkerDiscoveryTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
+
+    /// <summary>The steps that are being routed or called, or are waiting for a retry. Empty once the task has ended.</summary>
+    private ImmutableDictionary<string, ActiveStep> ActiveSteps { get; init; } = ImmutableDictionary<string, ActiveStep>.Empty;
+
+    private Amount Zero => Amount.Zero(State!.Begun.Budget.Currency);
+
+    /// <summary>Handles the result of a worker search.</summary>
+    public TaskExecution OnRouted(string stepId, Reply<StepRouted> route, DateTimeOffset now)
+    {
+        if (!ActiveSteps.TryGetValue(stepId, out var active))
+        {
+            return this;
+        }
+
+        var step = State!.GetStep(stepId);
+        if (!route.IsRefused)
+        {
+            var (worker, input, price) = route.Value;
+            return Persist(new TaskEvents.StepStarted(stepId, step.Attempt + 1, worker, input, now) { PriceMicro = price?.MicroUnits });
+        }
+
+        var searchingSince = active.SearchingSince ?? now;
+        return route.Refusal.Code switch
+        {
+            // All workers are busy. Retry them with backoff until the task times out.
+            ErrorCodes.RateLimited or ErrorCodes.Timeout or ErrorCodes.JournalFailed => ScheduleRetry(
+                stepId,
+                active with
+                {
+                    Declined = [],
+                    Progress = "waiting for a free worker",
+                }
+            ),
+
+            // A peer that has just started has not discovered every worker yet, and a worker that disconnected may return.
+            ErrorCodes.NotFound when now - searchingSince < (step.Attempt == 0 ? WorkerDiscoveryTimeout : WorkerLease) => ScheduleRetry(
+                stepId,
+                active with
+                {
+                    SearchingSince = searchingSince,
+                    Progress = "searching for a worker",
+                }
+            ),
+            _ => EndStep(step, new StepResult(StepOutcome.Fatal, null, route.Refusal, Zero), now),
+        };
+    }
+
+    /// <summary>Handles a worker's reply to an attempt at a step.</summary>
+    public TaskExecution OnToolReplied(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now) =>
+        FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
+
+    /// <summary>Handles a subtask's reply to an attempt at a step.</summary>
+    public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now) =>
+        FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
+
+    /// <summary>Fails the attempt of an unreachable worker if another worker is available. Otherwise renews the worker's lease.</summary>
+    public TaskExecution OnReplacementRouted(TaskEffects.RouteReplacement search, Reply<StepRouted> route, DateTimeOffset now) =>
+        FindActiveAttempt(search.Step.Step.Id, search.Step.Attempt) is not { } step ? this
+        : route.Value?.Worker is { } other && other != step.Worker ? EndStep(step, search.LastResult with { End = StepOutcome.Failed }, now)
+        : ScheduleRetry(step.Step.Id, ActiveSteps[step.Step.Id] with { UnreachableSince = now });
+
+    /// <summary>Repeats a step's call or worker search after its backoff.</summary>
+    public TaskExecution OnRetryDue(string stepId) =>
+        !ActiveSteps.TryGetValue(stepId, out var active) ? this
+        : State!.GetStep(stepId) is { Status: WorkStatus.Working } running ? Call(running, active)
+        : Route(State.GetStep(stepId), active);
+
+    /// <summary>Records a progress report. Reports from any peer other than the step's worker are ignored.</summary>
+    public TaskExecution OnProgressed(string stepId, string peer, string progress) =>
+        ActiveSteps.TryGetValue(stepId, out var active) && State!.GetStep(stepId).Worker?.Value.StartsWith(peer + "/", StringComparison.Ordinal) == true
+            ? WithActive(stepId, active with { Progress = progress }).Emit(new TaskEffects.NotifyWatchers())
+            : this;
+
+    private TaskExecution StartSteps()
+    {
+        var next = this;
+        if (State!.Steps.Exists(step => step.Status == WorkStatus.Failed))
+        {
+            // The task has failed, so do not start steps that are still waiting for a worker.
+            next = State.Steps.Where(step => step.Status == WorkStatus.Waiting).Aggregate(next, (task, step) => task.WithoutActive(step.Step.Id));
+        }
+
+        if (Funding == FundingPhase.Funded)
+        {
+            next = State.GetRunningSteps().Where(IsInactive).Aggregate(next, (task, step) => task.Call(step, new ActiveStep()));
+        }
+
+        return State.GetReadySteps().Where(IsInactive).Aggregate(next, (task, step) => task.Route(step, new ActiveStep()));
+
+        bool IsInactive(StepState step) => !ActiveSteps.ContainsKey(step.Step.Id);
+    }
+
+    // Without a reserved budget the step becomes inactive, and StartSteps calls its worker after funding.
+    private TaskExecution OnStepStarted(TaskEvents.StepStarted started) =>
+        Funding == FundingPhase.Funded
+            ? Call(State!.GetStep(started.StepId), ActiveSteps[started.StepId] with { SearchingSince = null, Progress = null })
+            : WithoutActive(started.StepId);
+
+    private TaskExecution OnStepEnded(TaskEvents.StepEnded ended) =>
+        ActiveSteps.TryGetValue(ended.StepId, out var active) && State!.GetStep(ended.StepId) is { Status: WorkStatus.Waiting } step
+            ? Route(step, ended.End == StepOutcome.Declined ? active : active with { Backoff = InitialBackoff })
+            : WithoutActive(ended.StepId);
+
+    private TaskExecution OnResult(StepState step, StepResult result, DateTimeOffset now)
+    {
+        var (id, active) = (step.Step.Id, ActiveSteps[step.Step.Id]);
+        if (result.End is null)
+        {
+            // The call may still be running or already paid for, so repeat the same call to get its outcome. Replace the worker only if it stays unreachable
+            // and another worker is available.
+            var unreachableSince = result.IsWorkerUnreachable ? active.UnreachableSince ?? now : (DateTimeOffset?)null;
+            return step.Worker is { } lost && now - unreachableSince >= WorkerLease
+                ? Emit(new TaskEffects.RouteReplacement(step, active.Declined.Add(lost), result))
+                : ScheduleRetry(id, active with { UnreachableSince = unreachableSince });
+        }
+
+        var next =
+            result.End == StepOutcome.Declined && step.Worker is { } worker ? WithActive(id, active with { Declined = active.Declined.Add(worker) }) : this;
+        return next.EndStep(step, result, now);
+    }
+
+    private TaskExecution EndStep(StepState step, StepResult result, DateTimeOffset now)
+    {
+        var ended = new TaskEvents.StepEnded(step.Step.Id, step.Attempt, result.End!.Value, result.Output, result.Error, result.Cost, now);
+        return TaskState.Apply(State, ended).DecideEnd(now) is { } taskEnded ? Persist(ended, taskEnded) : Persist(ended);
+    }
+
+    private TaskExecution Route(StepState step, ActiveStep active) => WithActive(step.Step.Id, active).Emit(new TaskEffects.Route(step, active.Declined));
+
+    private TaskExecution Call(StepState step, ActiveStep active) =>
+        WithActive(step.Step.Id, active).Emit(step.Worker is { } worker ? new TaskEffects.CallTool(step, worker) : new TaskEffects.RunSubtask(step));
+
+    private TaskExecution ScheduleRetry(string stepId, ActiveStep active) =>
+        WithActive(stepId, active with { Backoff = active.Backoff * 2 < MaxBackoff ? active.Backoff * 2 : MaxBackoff })
+            .Emit(new TaskEffects.ScheduleRetry(stepId, active.Backoff));
+
+    // Returns null for a late reply to an earlier attempt or to an ended task.
+    private StepState? FindActiveAttempt(string stepId, int attempt) =>
+        ActiveSteps.ContainsKey(stepId) && State!.GetStep(stepId) is var step && step.Attempt == attempt ? step : null;
+
+    private TaskExecution WithActive(string stepId, ActiveStep active) => this with { ActiveSteps = ActiveSteps.SetItem(stepId, active) };
+
+    private TaskExecution WithoutActive(string stepId) => this with { ActiveSteps = ActiveSteps.Remove(stepId) };
+
+    /// <summary>The retry and progress state of a step.</summary>
+    private sealed record ActiveStep
+    {
+        public TimeSpan Backoff { get; init; } = InitialBackoff;
+
+        public ImmutableHashSet<ToolId> Declined { get; init; } = [];
+
+        public string? Progress { get; init; }
+
+        /// <summary>The time since which no worker has been found for the step, or null if a worker was found.</summary>
+        public DateTimeOffset? SearchingSince { get; init; }
+
+        /// <summary>The time since which the worker has been unreachable, or null if it is reachable.</summary>
+        public DateTimeOffset? UnreachableSince { get; init; }
+    }
+}

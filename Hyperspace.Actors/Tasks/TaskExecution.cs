@@ -1,0 +1,205 @@
+using System.Collections.Immutable;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Tasks;
+
+/// <summary>The final cost of a task, and whether the task read private files.</summary>
+internal sealed record TaskSettlement(Amount Spent, bool IsPrivate);
+
+/// <summary>
+/// The decisions of one task, without I/O. Combines the persisted <see cref="TaskState"/> with the in-memory state of funding, retries and settlement, which
+/// a restart resets. Each decision returns the next state and queues effects, which the caller collects with <see cref="TakeEffects"/>.
+/// </summary>
+/// <param name="Id">The id of the task.</param>
+internal sealed partial record TaskExecution(TaskId Id)
+{
+    private enum FundingPhase
+    {
+        Unfunded,
+        Pending,
+        Funded,
+    }
+
+    /// <summary>The persisted state, or null if the task has not begun.</summary>
+    public TaskState? State { get; private init; }
+
+    /// <summary>Whether the task has no work left, because it is settled or was never requested.</summary>
+    public bool IsIdle => State is null ? Funding != FundingPhase.Pending : State.Spent is not null;
+
+    private FundingPhase Funding { get; init; }
+
+    private bool IsSettling { get; init; }
+
+    private bool HasReadPrivateFiles { get; init; }
+
+    private ImmutableList<ITaskEffect> Effects { get; init; } = [];
+
+    /// <summary>Returns the queued effects in execution order, and the state without them.</summary>
+    public (TaskExecution Next, ImmutableList<ITaskEffect> Effects) TakeEffects() => (this with { Effects = [] }, Effects);
+
+    /// <summary>Applies a persisted or recovered event.</summary>
+    public TaskExecution Apply(ITaskEvent evt) => this with { State = TaskState.Apply(State, evt) };
+
+    /// <summary>Returns the view for callers, or null if the task has not begun.</summary>
+    public TaskView? GetView() => State is null ? null : TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id)?.Progress);
+
+    /// <summary>Returns the outcome of the task's reservation in the paying session.</summary>
+    public PaymentStatus GetPaymentStatus(string reservationId) =>
+        State?.Spent is { } spent
+            ? new PaymentStatus(reservationId, PaymentOutcome.Accepted, spent)
+            : new PaymentStatus(reservationId, IsIdle ? PaymentOutcome.Refused : PaymentOutcome.Unknown, Amount.Zero(Currency.Usdc));
+
+    /// <summary>Resumes the task after its events are replayed.</summary>
+    public TaskExecution OnRecovered(DateTimeOffset now) =>
+        State switch
+        {
+            null => this,
+            { Ended: null } => ScheduleDeadline(now).Continue(now),
+
+            // A crash may have occurred before the workers received the cancellation.
+            { Spent: null } => Emit(new TaskEffects.CancelSteps([.. State.GetRunningSteps()])).Continue(now),
+            _ => this,
+        };
+
+    /// <summary>Handles a request to run the task. A repeated request joins the existing task, and a different request is refused.</summary>
+    public TaskExecution Run(TaskRequest request)
+    {
+        if (State is null)
+        {
+            var waiting = Emit(new TaskEffects.AddRunCaller());
+            return Funding == FundingPhase.Pending ? waiting : waiting.Emit(new TaskEffects.ResolveBudget(request)) with { Funding = FundingPhase.Pending };
+        }
+
+        var existing = State.Begun.Request;
+        if ((existing.Input, existing.TaskType, existing.Plan, existing.SessionId) != (request.Input, request.TaskType, request.Plan, request.SessionId))
+        {
+            return Emit(new TaskEffects.ReplyToSender(new Refusal(ErrorCodes.Conflict, $"Task {Id} already exists with a different request. Use a new id.")));
+        }
+
+        return Emit(Funding == FundingPhase.Funded || State.Ended is not null ? new TaskEffects.ReplyToSender(null) : new TaskEffects.AddRunCaller());
+    }
+
+    /// <summary>Validates a request whose budget is resolved.</summary>
+    public TaskExecution OnBudgetResolved(Reply<TaskRequest> request, DateTimeOffset now) =>
+        (request.IsRefused ? request.Refusal : TaskValidation.Validate(request.Value)) is { } refusal
+            ? (this with { Funding = FundingPhase.Unfunded }).Emit(new TaskEffects.ReplyToRunCallers(refusal)).CloseStaleListEntry(now)
+            : Emit(new TaskEffects.StartTrace(request.Value!));
+
+    /// <summary>Begins the task for a valid request.</summary>
+    public TaskExecution Begin(TaskRequest request, DateTimeOffset now)
+    {
+        // Persist and fund concurrently. If a crash interrupts this, the paying session resolves its open reservation by querying this task.
+        var begun = new TaskEvents.Begun(Id, request, request.Budget!.Value, now);
+        return Fund(begun).Persist(begun);
+    }
+
+    /// <summary>Handles the result of funding.</summary>
+    /// <param name="refusal">The failure, or null if the budget is reserved.</param>
+    /// <param name="hasRunCallers">Whether a caller is waiting for the result.</param>
+    /// <param name="now">The current time.</param>
+    public TaskExecution OnFunded(Refusal? refusal, bool hasRunCallers, DateTimeOffset now)
+    {
+        var unfunded = this with { Funding = FundingPhase.Unfunded };
+        if (State!.Ended is not null)
+        {
+            // The task ended while it was being funded. Settlement releases the budget.
+            return (refusal is null ? unfunded : unfunded.Emit(new TaskEffects.ReplyToRunCallers(refusal))).Continue(now);
+        }
+
+        return refusal switch
+        {
+            null => (this with { Funding = FundingPhase.Funded }).Emit(new TaskEffects.ReplyToRunCallers(null)).Continue(now),
+
+            // After a restart no caller is waiting for the error, so retry the funding.
+            { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } when !hasRunCallers => unfunded.Emit(new TaskEffects.ScheduleContinue(MaxBackoff)),
+            _ => unfunded.Emit(new TaskEffects.ReplyToRunCallers(refusal)).Persist(new TaskEvents.Ended(WorkStatus.Failed, refusal, now)),
+        };
+    }
+
+    /// <summary>Continues after the events of a write are persisted and applied.</summary>
+    public TaskExecution OnPersisted(TaskEffects.Persist write, DateTimeOffset now) =>
+        (
+            write.Events[^1] switch
+            {
+                TaskEvents.Begun => ScheduleDeadline(now),
+                TaskEvents.StepStarted started => OnStepStarted(started),
+                TaskEvents.StepEnded ended => OnStepEnded(ended),
+                TaskEvents.Ended ended => OnEnded(ended, write.StepsToCancel),
+                TaskEvents.Settled => CloseListEntry().RecordTrajectory(),
+                var evt => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
+            }
+        ).Continue(now);
+
+    /// <summary>Advances the task. Settles an ended task; otherwise funds the task and starts the steps that are ready.</summary>
+    public TaskExecution Continue(DateTimeOffset now)
+    {
+        if (State!.Ended is not null)
+        {
+            // Wait for pending funding, or its reservation could be made after the settlement and never be released.
+            return State.Spent is null && !IsSettling && Funding != FundingPhase.Pending ? Emit(new TaskEffects.Settle()) with { IsSettling = true } : this;
+        }
+
+        var next = (Funding == FundingPhase.Unfunded ? Fund(State.Begun) : this).StartSteps();
+        return next.ActiveSteps.IsEmpty && State.DecideEnd(now) is { } ended ? next.End(ended) : next;
+    }
+
+    /// <summary>Cancels the task unless it has ended.</summary>
+    public TaskExecution Cancel(DateTimeOffset now) => End(new TaskEvents.Ended(WorkStatus.Canceled, null, now));
+
+    /// <summary>Fails the task with a timeout unless it has ended.</summary>
+    public TaskExecution OnDeadlinePassed(DateTimeOffset now)
+    {
+        var timeout = State!.Begun.Request.Timeout.TotalMilliseconds;
+        var error = new Refusal(
+            ErrorCodes.Timeout,
+            $"The task did not complete within {timeout:0} ms. Its output contains the results of the completed steps."
+        );
+        return End(new TaskEvents.Ended(WorkStatus.Failed, error, now));
+    }
+
+    /// <summary>Handles the result of settlement. A null result means that settlement failed and must be retried.</summary>
+    public TaskExecution OnSettled(TaskSettlement? settlement)
+    {
+        var next = Emit(new TaskEffects.NotifyWaiters()) with { IsSettling = false, HasReadPrivateFiles = settlement is { IsPrivate: true } };
+        return settlement is null ? next.Emit(new TaskEffects.ScheduleContinue(MaxBackoff)) : next.Persist(new TaskEvents.Settled(settlement.Spent));
+    }
+
+    /// <summary>Closes the list entry of a task that is already settled or never began but is still listed as open.</summary>
+    public TaskExecution CloseStaleListEntry(DateTimeOffset now) =>
+        !IsIdle ? this
+        : State is null ? Emit(new TaskEffects.CloseListEntry(new(Id, WorkStatus.Failed, now, [])))
+        : CloseListEntry();
+
+    private TaskExecution Fund(TaskEvents.Begun begun) => Emit(new TaskEffects.Fund(begun)) with { Funding = FundingPhase.Pending };
+
+    private TaskExecution ScheduleDeadline(DateTimeOffset now)
+    {
+        var remaining = State!.Begun.At + State.Begun.Request.Timeout - now;
+        return Emit(new TaskEffects.ScheduleDeadline(remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero));
+    }
+
+    private TaskExecution End(TaskEvents.Ended ended) =>
+        State is { Ended: null } ? Emit(new TaskEffects.Persist([ended]) { StepsToCancel = [.. State.GetRunningSteps()] }) : this;
+
+    private TaskExecution OnEnded(TaskEvents.Ended ended, ImmutableArray<StepState> running)
+    {
+        var next = Emit(new TaskEffects.Finish(ended)).Emit(new TaskEffects.CancelSteps(running)) with { ActiveSteps = ActiveSteps.Clear() };
+
+        // With a paying session, callers wait for the settlement, so that the session's budget is correct for their next call.
+        return State!.Begun.Request.SessionId is null ? next.Emit(new TaskEffects.NotifyWaiters()) : next;
+    }
+
+    private TaskExecution CloseListEntry() =>
+        Emit(new TaskEffects.CloseListEntry(new(Id, State!.Ended!.Status, State.Ended.At, TaskProjections.ToWorkerOutcomes(State))));
+
+    private TaskExecution RecordTrajectory() =>
+        !HasReadPrivateFiles && TaskProjections.ToTrajectory(State!) is { } command ? Emit(new TaskEffects.RecordTrajectory(command)) : this;
+
+    private TaskExecution Persist(params ImmutableArray<ITaskEvent> events) => Emit(new TaskEffects.Persist(events));
+
+    private TaskExecution Emit(ITaskEffect effect) => this with { Effects = Effects.Add(effect) };
+}

@@ -1,0 +1,297 @@
+using FsCheck.Xunit;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tasks;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Tests.Tasks;
+
+/// <summary>Tests the decisions of a task without actors, timers or a journal.</summary>
+public class TaskExecutionDecisionTests
+{
+    private const string Step = "task";
+    private const string Plan = """
+        {"steps":[
+        {"id":"a","taskType":"sum","input":1},
+        {"id":"b","taskType":"sum","input":2},
+        {"id":"c","taskType":"sum","input":[{"$from":"a"},{"$from":"b"}]}]}
+        """;
+
+    private static readonly TaskRequest Request = new("1", "sum", null, null, Amount.MicroUsdc(100), TimeSpan.FromHours(1));
+    private static readonly StepRouted First = new(new ToolId("first/sum"), "{}");
+    private static readonly StepRouted Second = new(new ToolId("second/sum"), "{}");
+    private static readonly InvocationResult Success = new(true, "3", null, null, TimeSpan.Zero, Amount.MicroUsdc(1), null);
+    private static readonly TaskSettlement Settlement = new(Amount.MicroUsdc(1), IsPrivate: false);
+
+    [Fact]
+    public void Backoff_doubles_up_to_30_seconds_while_workers_are_busy()
+    {
+        var task = Driver.Funded();
+        var delays = Enumerable.Range(0, 8).Select(_ => task.Route(Error(ErrorCodes.RateLimited)).Single<TaskEffects.ScheduleRetry>().Delay.TotalSeconds);
+        Assert.Equal([0.5, 1, 2, 4, 8, 16, 30, 30], delays.ToList());
+    }
+
+    [Theory]
+    [InlineData(false, 8)]
+    [InlineData(true, 60)]
+    public void Worker_search_fails_the_task_after_its_timeout(bool isRetry, int seconds)
+    {
+        var task = isRetry ? Driver.Funded().Route(First).Reply(Error(ErrorCodes.ToolFailed)) : Driver.Funded();
+        task.Route(Error(ErrorCodes.NotFound)).Wait(seconds - 1).Route(Error(ErrorCodes.NotFound)).Single<TaskEffects.ScheduleRetry>();
+        task.Wait(1).Route(Error(ErrorCodes.NotFound));
+        Assert.Equal(Error(ErrorCodes.NotFound), task.State.Ended?.Error);
+    }
+
+    [Fact]
+    public void Unreachable_worker_is_replaced_only_after_its_lease_and_only_by_another_worker()
+    {
+        var unreachable = Error(ErrorCodes.PeerUnreachable);
+        var task = Driver.Funded().Route(First).Reply(unreachable).Wait(59).Reply(unreachable);
+        Assert.IsType<TaskEffects.ScheduleRetry>(Assert.Single(task.Effects));
+
+        var search = task.Wait(1).Reply(unreachable).Single<TaskEffects.RouteReplacement>();
+        Assert.Equal(First.Worker, Assert.Single(search.Excluded));
+        task.Do(t => t.OnReplacementRouted(search, Error(ErrorCodes.NotFound), task.Now)).Single<TaskEffects.ScheduleRetry>();
+        task.Wait(59).Reply(unreachable).Single<TaskEffects.ScheduleRetry>();
+
+        search = task.Wait(1).Reply(unreachable).Single<TaskEffects.RouteReplacement>();
+        task.Do(t => t.OnReplacementRouted(search, Second, task.Now)).Single<TaskEffects.Route>();
+        Assert.Equal(First.Worker, Assert.Single(task.State.GetStep(Step).FailedWorkers));
+    }
+
+    [Fact]
+    public void Slow_worker_is_called_again_with_the_same_attempt_and_never_replaced()
+    {
+        var task = Driver.Funded().Route(First).Reply(Error(ErrorCodes.Timeout)).Wait(600).Reply(Error(ErrorCodes.Timeout));
+        task.Single<TaskEffects.ScheduleRetry>();
+        Assert.Equal(1, task.Do(t => t.OnRetryDue(Step)).Single<TaskEffects.CallTool>().Step.Attempt);
+    }
+
+    [Fact]
+    public void Declined_step_excludes_the_worker_without_counting_a_failure()
+    {
+        var route = Driver.Funded().Route(First).Reply(Error(ErrorCodes.PriceChanged)).Single<TaskEffects.Route>();
+        Assert.Equal((First.Worker, 0), (Assert.Single(route.Excluded), route.Step.Failures));
+    }
+
+    [Fact]
+    public void Worker_is_called_only_after_funding()
+    {
+        var task = Driver.Begun(Request).Route(First);
+        Assert.Empty(task.Effects.OfType<TaskEffects.CallTool>());
+        task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Single<TaskEffects.CallTool>();
+    }
+
+    [Fact]
+    public void Repeated_run_joins_the_task_and_a_different_request_is_refused()
+    {
+        var unstarted = new Driver().Do(t => t.Run(Request)).Do(t => t.Run(Request));
+        Assert.IsType<TaskEffects.AddRunCaller>(Assert.Single(unstarted.Effects));
+        Assert.IsType<TaskEffects.AddRunCaller>(Assert.Single(Driver.Begun(Request).Do(t => t.Run(Request)).Effects));
+        Assert.Equal(new TaskEffects.ReplyToSender(null), Assert.Single(Driver.Funded().Do(t => t.Run(Request)).Effects));
+        var conflict = Driver.Funded().Do(t => t.Run(Request with { Input = "2" })).Single<TaskEffects.ReplyToSender>();
+        Assert.Equal(ErrorCodes.Conflict, conflict.Refusal?.Code);
+    }
+
+    [Theory]
+    [InlineData(ErrorCodes.Timeout, false, true)]
+    [InlineData(ErrorCodes.JournalFailed, false, true)]
+    [InlineData(ErrorCodes.Timeout, true, false)]
+    [InlineData(ErrorCodes.BudgetExceeded, false, false)]
+    public void Failed_funding_is_retried_only_if_it_is_transient_and_no_caller_waits(string code, bool hasRunCallers, bool isRetried)
+    {
+        var task = Driver.Begun(Request);
+        task.Do(t => t.OnFunded(Error(code), hasRunCallers, task.Now));
+        Assert.Equal(isRetried, task.Effects.OfType<TaskEffects.ScheduleContinue>().Any());
+        Assert.Equal(isRetried ? null : Error(code), task.State.Ended?.Error);
+    }
+
+    [Fact]
+    public void Task_canceled_during_funding_is_settled_after_funding()
+    {
+        var task = Driver.Begun(Request);
+        Assert.Empty(task.Do(t => t.Cancel(task.Now)).Effects.OfType<TaskEffects.Settle>());
+        task.Do(t => t.OnFunded(null, hasRunCallers: false, task.Now)).Single<TaskEffects.Settle>();
+        Assert.Equal(PaymentOutcome.Unknown, task.Execution.GetPaymentStatus("r").Outcome);
+        Assert.Equal(PaymentOutcome.Accepted, task.Do(t => t.OnSettled(Settlement)).Execution.GetPaymentStatus("r").Outcome);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Trajectory_is_recorded_unless_the_task_read_private_files(bool isPrivate)
+    {
+        var task = Driver.Funded().Route(First).Reply(Success).Do(t => t.OnSettled(Settlement with { IsPrivate = isPrivate }));
+        Assert.Equal(!isPrivate, task.Effects.OfType<TaskEffects.RecordTrajectory>().Any());
+    }
+
+    [Fact]
+    public void Restart_repeats_the_started_attempt_instead_of_routing_again()
+    {
+        var task = Driver.Funded().Route(First).Restart();
+        Assert.Empty(task.Effects.OfType<TaskEffects.Route>());
+        var call = task.Do(t => t.OnFunded(null, hasRunCallers: false, task.Now)).Single<TaskEffects.CallTool>();
+        Assert.Equal((First.Worker, 1), (call.Worker, call.Step.Attempt));
+    }
+
+    [Property(MaxTest = 500)]
+    public void Any_order_of_failures_and_restarts_calls_only_persisted_attempts_and_settles_once((byte Action, byte Pick, byte Outcome)[] script)
+    {
+        string[] codes = [ErrorCodes.Timeout, ErrorCodes.PeerUnreachable, ErrorCodes.RateLimited, ErrorCodes.NotFound, ErrorCodes.ToolFailed];
+        var task = Driver.Begun(Request with { Plan = Plan });
+        List<ITaskEffect> pending = [];
+        var isFunded = false;
+        Collect();
+        foreach (var (action, pick, outcome) in script)
+        {
+            task.Wait(outcome % 40);
+            if (action % 16 == 15)
+            {
+                (pending, isFunded) = ([], false);
+                task.Restart();
+            }
+            else if (action % 64 == 62)
+            {
+                task.Do(t => pick % 2 == 0 ? t.Cancel(task.Now) : t.OnDeadlinePassed(task.Now));
+            }
+            else if (action % 16 == 13 || pending.Count == 0)
+            {
+                task.Do(t => t.Run(Request with { Plan = Plan }));
+            }
+            else
+            {
+                Complete(pick % pending.Count, outcome % 8 < codes.Length ? Error(codes[outcome % 8]) : null);
+            }
+
+            Collect();
+        }
+
+        // Once nothing fails any more, the task must settle without its deadline.
+        for (var i = 0; i < 100 && pending.Count > 0; i++)
+        {
+            Complete(0, null);
+            Collect();
+        }
+
+        Assert.Single(task.Journal.OfType<TaskEvents.Ended>());
+        Assert.Equal(task.Journal[^1], Assert.Single(task.Journal.OfType<TaskEvents.Settled>()));
+        foreach (var starts in task.Journal.OfType<TaskEvents.StepStarted>().GroupBy(started => started.StepId))
+        {
+            // A new attempt has a new idempotency key, so it may start only after the previous attempt has ended without success.
+            Assert.Equal(Enumerable.Range(1, starts.Count()), starts.Select(started => started.Attempt));
+            Assert.All(starts.Skip(1), started =>
+            {
+                var previous = task.Journal.Take(task.Journal.IndexOf(started)).OfType<TaskEvents.StepEnded>().Last(e => e.StepId == started.StepId);
+                Assert.True(previous is { End: StepOutcome.Failed or StepOutcome.Declined } && previous.Attempt == started.Attempt - 1);
+            });
+        }
+
+        void Complete(int index, Refusal? error)
+        {
+            var effect = pending[index];
+            pending.RemoveAt(index);
+            isFunded |= effect is TaskEffects.Fund && error is null;
+            Reply<StepRouted> Found(StepRouted route) => error is null ? route : error;
+            task.Do(t =>
+                effect switch
+                {
+                    TaskEffects.Fund => t.OnFunded(error, hasRunCallers: false, task.Now),
+                    TaskEffects.Route route => t.OnRouted(route.Step.Step.Id, Found(First), task.Now),
+                    TaskEffects.RouteReplacement search => t.OnReplacementRouted(search, Found(Second), task.Now),
+                    TaskEffects.CallTool call => t.OnToolReplied(call.Step.Step.Id, call.Step.Attempt, error is null ? Success : error, task.Now),
+                    TaskEffects.ScheduleRetry retry => t.OnRetryDue(retry.StepId),
+                    TaskEffects.Settle => t.OnSettled(error is null ? Settlement : null),
+                    _ => t.Continue(task.Now),
+                }
+            );
+        }
+
+        void Collect()
+        {
+            foreach (var effect in task.Effects)
+            {
+                if (effect is TaskEffects.CallTool(var step, _))
+                {
+                    Assert.True(isFunded && task.State.Ended is null);
+                    Assert.Equal(step.Attempt, task.Journal.OfType<TaskEvents.StepStarted>().Last(e => e.StepId == step.Step.Id).Attempt);
+                    Assert.All(step.Step.After, id => Assert.Equal(WorkStatus.Completed, task.State.GetStep(id).Status));
+                    Assert.DoesNotContain(pending, other => other is TaskEffects.CallTool call && call.Step.Step.Id == step.Step.Id);
+                }
+
+                if (effect is TaskEffects.Fund or TaskEffects.Settle)
+                {
+                    Assert.DoesNotContain(pending, other => other is TaskEffects.Fund or TaskEffects.Settle);
+                }
+
+                if (
+                    effect
+                    is TaskEffects.Fund
+                        or TaskEffects.Route
+                        or TaskEffects.RouteReplacement
+                        or TaskEffects.CallTool
+                        or TaskEffects.Settle
+                        or TaskEffects.ScheduleRetry
+                        or TaskEffects.ScheduleContinue
+                )
+                {
+                    pending.Add(effect);
+                }
+            }
+        }
+    }
+
+    private static Refusal Error(string code) => new(code, "Injected failure.");
+
+    /// <summary>Replaces the actor: persists events immediately and records the other effects of the latest decision.</summary>
+    private sealed class Driver
+    {
+        public TaskExecution Execution { get; private set; } = new(new TaskId("t"));
+
+        public TaskState State => Execution.State!;
+
+        public DateTimeOffset Now { get; private set; } = DateTimeOffset.UnixEpoch;
+
+        public List<ITaskEvent> Journal { get; } = [];
+
+        public List<ITaskEffect> Effects { get; } = [];
+
+        public static Driver Begun(TaskRequest request) => new Driver().Do(t => t.Begin(request, DateTimeOffset.UnixEpoch));
+
+        public static Driver Funded() => Begun(Request).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch));
+
+        public T Single<T>() => Assert.Single(Effects.OfType<T>());
+
+        public Driver Route(Reply<StepRouted> route) => Do(t => t.OnRouted(Step, route, Now));
+
+        public Driver Reply(Reply<InvocationResult> reply) => Do(t => t.OnToolReplied(Step, State.GetStep(Step).Attempt, reply, Now));
+
+        public Driver Restart() => Do(t => Journal.Aggregate(new TaskExecution(t.Id), (replayed, evt) => replayed.Apply(evt)).OnRecovered(Now));
+
+        public Driver Wait(int seconds)
+        {
+            Now += TimeSpan.FromSeconds(seconds);
+            return this;
+        }
+
+        public Driver Do(Func<TaskExecution, TaskExecution> decide)
+        {
+            Effects.Clear();
+            Execute(decide(Execution));
+            return this;
+        }
+
+        private void Execute(TaskExecution decided)
+        {
+            (Execution, var effects) = decided.TakeEffects();
+            Effects.AddRange(effects.Where(effect => effect is not TaskEffects.Persist));
+            if (effects.OfType<TaskEffects.Persist>().SingleOrDefault() is { } write)
+            {
+                Journal.AddRange(write.Events);
+                Execute(write.Events.Aggregate(Execution, (next, evt) => next.Apply(evt)).OnPersisted(write, Now));
+            }
+        }
+    }
+}
