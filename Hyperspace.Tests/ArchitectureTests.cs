@@ -52,13 +52,7 @@ public partial class ArchitectureTests
     };
 
     // The subfolders of these primitives still depend on each other in a cycle. Entries may only be removed.
-    private static readonly string[] FoldersWithCycles =
-    [
-        "Hyperspace.Actors.Learning",
-        "Hyperspace.Actors.Matrix",
-        "Hyperspace.Actors.Memory",
-        "Hyperspace.Actors.Tasks",
-    ];
+    private static readonly string[] FoldersWithCycles = ["Hyperspace.Actors.Learning", "Hyperspace.Actors.Matrix", "Hyperspace.Actors.Memory"];
 
     // Read from the compiled code: source text would miss relative names and count comments.
     private static readonly Lazy<HashSet<(string From, string To)>> NamespaceDependencies = new(() =>

@@ -1,7 +1,7 @@
-using System.Security.Cryptography;
-using System.Text;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Contracts;
@@ -20,14 +20,6 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
     public static readonly TimeSpan MaxCallDuration = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
-
-    /// <summary>Returns the id of the subtask for one attempt at a step.</summary>
-    public static TaskId GetSubtaskId(TaskId task, string stepId, int attempt) =>
-        new("task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{task}/{stepId}/{attempt}")).AsSpan(0, 16)));
-
-    /// <summary>Hashes a task's type, plan and input. The hash is used to detect a task that repeats one of its ancestors.</summary>
-    public static string ComputeFingerprint(TaskRequest request) =>
-        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{request.TaskType}\n{request.Plan}\n{request.Input}")).AsSpan(0, 8));
 
     /// <summary>Selects the worker for a step. Returns a <see cref="StepRouted"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="state">The state of the task.</param>
@@ -68,7 +60,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
     /// <summary>Sends a cancellation to the worker or subtask that is executing a step.</summary>
     public async Task CancelAsync(TaskId task, StepState step)
     {
-        var subtaskId = GetSubtaskId(task, step.Step.Id, step.Attempt);
+        var subtaskId = TaskValidation.GetSubtaskId(task, step.Step.Id, step.Attempt);
         if (step.Worker is { } worker)
         {
             await workers.CancelAsync(worker, subtaskId.Value).ConfigureAwait(false);
@@ -105,7 +97,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
             return refusal!;
         }
 
-        var subtaskId = GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt);
+        var subtaskId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt);
         var request = new TaskRequest(step.Input!, null, plan, TaskServices.GetSessionId(state.Begun.Id), GetCostLimit(state, step), GetRemainingTime(state))
         {
             IsShared = state.Begun.Request.IsShared,
@@ -153,7 +145,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
     private WorkOrigin CreateOrigin(TaskState state, StepState step) =>
         new(
             workers.LocalPeerId.ToString(),
-            GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1).Value,
+            TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1).Value,
             state.Begun.Id.Value,
             step.Step.Id,
             TaskValidation.GetSubtaskLineage(state.Begun)

@@ -6,6 +6,9 @@ using Akka.Persistence;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
@@ -13,20 +16,6 @@ using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
-
-/// <summary>Internal messages that are sent to task actors.</summary>
-internal static class TaskMessages
-{
-    /// <summary>Resumes a task that a crash interrupted. No reply is sent.</summary>
-    public sealed record Resume(TaskId TaskId) : ITaskMessage;
-
-    /// <summary>A worker's progress report for a step. No reply is sent.</summary>
-    /// <param name="TaskId">The id of the task.</param>
-    /// <param name="StepId">The id of the step.</param>
-    /// <param name="Peer">The id of the worker's peer.</param>
-    /// <param name="Progress">A short description of the progress.</param>
-    public sealed record Progressed(TaskId TaskId, string StepId, string Peer, string Progress) : ITaskMessage;
-}
 
 /// <summary>
 /// The persistent actor for one task. <see cref="TaskExecution"/> makes the decisions; the actor executes their effects and tracks subscribers. Each step is
@@ -206,7 +195,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 Finish(ended);
                 break;
             case TaskEffects.CloseListEntry(var entry):
-                _services.Registry.Get<TasksExtensions.TaskLists>().Tell(new TaskListMessages.Close(entry), Self);
+                _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.Close(entry), Self);
                 break;
             case TaskEffects.RecordTrajectory(var command):
                 if (_services.Registry.TryGet<ActorKeys.Learning>(out var learning))
@@ -254,7 +243,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
     {
         var add = new TaskListMessages.Add(new(_id, begun.Request.TaskType, begun.Request.SessionId, begun.At));
-        var listed = _services.AskAsync<TasksExtensions.TaskLists, TaskListMessages.Acknowledged>(add, ListTimeout);
+        var listed = _services.AskAsync<TaskActorKeys.TaskLists, TaskListMessages.Acknowledged>(add, ListTimeout);
         var funded = _budget.FundAsync(begun);
         await Task.WhenAll(listed, funded).ConfigureAwait(false);
         return (await listed.ConfigureAwait(false)).Refusal ?? await funded.ConfigureAwait(false);
@@ -287,7 +276,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             _executor.CancelAsync(_id, step).PipeTo(Self, success: () => new TaskListMessages.Acknowledged(_id), failure: ReportException);
         }
 
-        _services.Registry.Get<TasksExtensions.TaskLists>().Tell(new TaskListMessages.CancelAll(TaskServices.GetSessionId(_id)), ActorRefs.NoSender);
+        _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(TaskServices.GetSessionId(_id)), ActorRefs.NoSender);
     }
 
     private void Finish(TaskEvents.Ended ended)

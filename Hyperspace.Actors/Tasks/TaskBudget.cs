@@ -1,4 +1,6 @@
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;

@@ -8,6 +8,8 @@ using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.State;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Actors.Tasks.Workers;
@@ -32,8 +34,12 @@ public static class TasksExtensions
         TaskNetwork? network = null;
         return builder
             .WithJournalFormat("hyperspace-tasks", SerializerIds.Tasks, TasksJournal.Format)
-            .WithEntities<TaskLists>("task-lists", (_, registry, _) => _ => ActorProps.Create(() => new TaskListActor(registry)), _ => TaskListActor.EntityId)
-            .WithEntities<TaskRegion>(
+            .WithEntities<TaskActorKeys.TaskLists>(
+                "task-lists",
+                (_, registry, _) => _ => ActorProps.Create(() => new TaskListActor(registry)),
+                _ => TaskListActor.EntityId
+            )
+            .WithEntities<TaskActorKeys.TaskRegion>(
                 "tasks",
                 (_, registry, resolver) =>
                 {
@@ -54,7 +60,7 @@ public static class TasksExtensions
             .WithActors(
                 (system, registry, resolver) =>
                 {
-                    var (tasks, list) = (registry.Get<TaskRegion>(), registry.Get<TaskLists>());
+                    var (tasks, list) = (registry.Get<TaskActorKeys.TaskRegion>(), registry.Get<TaskActorKeys.TaskLists>());
                     var services = new TaskServices(registry, resolver.GetService<TimeProvider>());
                     var planner = resolver.GetService<PeerOptions>().Learning.Planner is { } model
                         ? new ModelPlanner(ModelClients.CreateChatClient(model), services)
@@ -77,10 +83,4 @@ public static class TasksExtensions
         unwritten.Add(SessionActor.GetPersistenceId(TaskServices.GetSessionId(id).Value));
         return id;
     }
-
-    /// <summary>The registry key of the task region.</summary>
-    internal sealed class TaskRegion;
-
-    /// <summary>The registry key of the task list region.</summary>
-    internal sealed class TaskLists;
 }

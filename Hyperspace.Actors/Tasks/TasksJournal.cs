@@ -1,5 +1,7 @@
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Actors.Tasks.Journal;
+using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Tasks;
+using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Benchmarks.Loop;
 

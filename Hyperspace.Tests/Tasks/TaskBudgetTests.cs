@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;

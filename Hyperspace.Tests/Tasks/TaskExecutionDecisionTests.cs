@@ -1,6 +1,6 @@
 using FsCheck.Xunit;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Tasks;
+using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

@@ -1,6 +1,7 @@
 using System.Text;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tasks.Plans;

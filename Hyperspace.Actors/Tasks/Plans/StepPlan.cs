@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Tasks.Plans;

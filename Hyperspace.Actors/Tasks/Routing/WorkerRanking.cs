@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks.Routing;

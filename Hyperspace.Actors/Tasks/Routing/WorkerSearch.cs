@@ -1,6 +1,9 @@
 using Akka.Actor;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
@@ -81,7 +84,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
         }
 
         var known = await services
-            .AskAsync<TasksExtensions.TaskLists, TaskListMessages.Workers>(new TaskListMessages.GetWorkers(work), GracePeriod)
+            .AskAsync<TaskActorKeys.TaskLists, TaskListMessages.Workers>(new TaskListMessages.GetWorkers(work), GracePeriod)
             .ConfigureAwait(false);
         return WorkerRanking.Rank(free, known.Value?.Records ?? new Dictionary<ToolId, WorkerStats>())[0];
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;

@@ -4,6 +4,8 @@ using Akka.Event;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
@@ -277,7 +279,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     /// <summary>Ends a work session and cancels any tasks that the agent left running in it.</summary>
     private void EndSession(SessionId session)
     {
-        _services.Registry.Get<TasksExtensions.TaskLists>().Tell(new TaskListMessages.CancelAll(session), ActorRefs.NoSender);
+        _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(session), ActorRefs.NoSender);
         _services.AskSessionAsync<SessionView>(new SessionCommands.End(session, null)).PipeTo(Self, success: _ => new IgnoredReply());
     }
 

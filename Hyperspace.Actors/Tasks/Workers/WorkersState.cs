@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 

@@ -2,13 +2,14 @@ using System.Collections.Frozen;
 using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>The outcome of one attempt at a step, derived from the worker's response.</summary>
 /// <param name="End">How the attempt ended, or null if the outcome is unknown and the same call must be retried to obtain it.</param>

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Common;
 
 /// <summary>The size, concurrency and time limits of tasks.</summary>
 internal static class TaskLimits

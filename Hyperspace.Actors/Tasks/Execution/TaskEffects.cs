@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>An action that <see cref="TaskExecution"/> requests and the task's actor executes.</summary>
 internal interface ITaskEffect;

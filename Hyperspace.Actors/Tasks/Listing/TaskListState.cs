@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Listing;
 
 /// <summary>A worker's number of runs and successes for one task type.</summary>
 internal readonly record struct WorkerStats(int Successes, int Runs)

@@ -1,11 +1,13 @@
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Execution;
 
-/// <summary>Validates task requests and derives the lineage of subtasks.</summary>
+/// <summary>Validates task requests and derives the ids and lineage of subtasks.</summary>
 internal static class TaskValidation
 {
     private const int MaxContextBytes = 64 * 1024;
@@ -16,11 +18,19 @@ internal static class TaskValidation
         var lineage = begun.Request.Lineage;
         var steps = TaskState.ParsePlan(begun.Request, begun.Budget.Currency).Plan?.Steps.Length ?? 1;
         return new TaskLineage(
-            [.. lineage.Path, StepExecutor.ComputeFingerprint(begun.Request)],
+            [.. lineage.Path, ComputeFingerprint(begun.Request)],
             (lineage.MaxTasks - steps) / steps,
             lineage.IsPrivate || !begun.Request.IsShared
         );
     }
+
+    /// <summary>Returns the id of the subtask for one attempt at a step.</summary>
+    public static TaskId GetSubtaskId(TaskId task, string stepId, int attempt) =>
+        new("task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{task}/{stepId}/{attempt}")).AsSpan(0, 16)));
+
+    /// <summary>Hashes a task's type, plan and input. The hash is used to detect a task that repeats one of its ancestors.</summary>
+    public static string ComputeFingerprint(TaskRequest request) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{request.TaskType}\n{request.Plan}\n{request.Input}")).AsSpan(0, 8));
 
     /// <summary>Validates a task request before anything is spent. Returns the refusal, or null if the request is valid.</summary>
     /// <param name="request">The request, with its budget already resolved.</param>
@@ -54,7 +64,7 @@ internal static class TaskValidation
         }
 
         var path = request.Lineage.Path;
-        if (path.Contains(StepExecutor.ComputeFingerprint(request)))
+        if (path.Contains(ComputeFingerprint(request)))
         {
             return new Refusal(ErrorCodes.LoopDetected, "Task cycle detected: an ancestor task has the same type and input.");
         }

@@ -1,10 +1,11 @@
+using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>Projects a task's state into the view for callers, the trajectory that peers learn from, and the outcomes of its workers.</summary>
 internal static class TaskProjections
@@ -37,7 +38,7 @@ internal static class TaskProjections
                 )
                 {
                     Subtask =
-                        step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? StepExecutor.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
+                        step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
                 }),
             ]
         );

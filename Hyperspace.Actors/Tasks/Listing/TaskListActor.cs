@@ -3,12 +3,13 @@ using Akka.Hosting;
 using Akka.Persistence;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Listing;
 
 /// <summary>The messages exchanged between task actors and the task list.</summary>
 internal static class TaskListMessages
@@ -92,7 +93,7 @@ internal sealed class TaskListActor : JournaledActor
     {
         foreach (var task in _state.Open.Where(task => task.SessionId == cancel.SessionId))
         {
-            _registry.Get<TasksExtensions.TaskRegion>().Tell(new TaskCommands.Cancel(task.Id), ActorRefs.NoSender);
+            _registry.Get<TaskActorKeys.TaskRegion>().Tell(new TaskCommands.Cancel(task.Id), ActorRefs.NoSender);
         }
     }
 
@@ -100,7 +101,7 @@ internal sealed class TaskListActor : JournaledActor
     {
         foreach (var task in _state.Open)
         {
-            _registry.Get<TasksExtensions.TaskRegion>().Tell(new TaskMessages.Resume(task.Id), ActorRefs.NoSender);
+            _registry.Get<TaskActorKeys.TaskRegion>().Tell(new TaskMessages.Resume(task.Id), ActorRefs.NoSender);
         }
     }
 }

@@ -7,7 +7,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Common;
 
 /// <summary>The peer services that tasks depend on.</summary>
 internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvider Time)

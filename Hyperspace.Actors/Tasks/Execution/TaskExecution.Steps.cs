@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>The worker and input selected for a step.</summary>
 /// <param name="Worker">The tool to call, or null if the step is a nested plan.</param>

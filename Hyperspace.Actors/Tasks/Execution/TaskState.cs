@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>The execution state of one step.</summary>
 /// <param name="Step">The step's definition in the plan.</param>

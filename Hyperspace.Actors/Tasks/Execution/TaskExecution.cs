@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>The final cost of a task, and whether the task read private files.</summary>
 internal sealed record TaskSettlement(Amount Spent, bool IsPrivate);

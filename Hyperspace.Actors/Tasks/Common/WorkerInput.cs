@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Tasks.Common;
 
 /// <summary>
 /// Identifies the caller and task that a work item belongs to. The worker's peer sets <paramref name="Peer"/> itself. All other values come from the caller and

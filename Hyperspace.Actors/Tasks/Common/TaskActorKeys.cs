@@ -1,0 +1,11 @@
+namespace Hyperspace.Actors.Tasks.Common;
+
+/// <summary>The registry keys of the actors that only tasks use.</summary>
+internal static class TaskActorKeys
+{
+    /// <summary>The registry key of the task region.</summary>
+    public sealed class TaskRegion;
+
+    /// <summary>The registry key of the task list region.</summary>
+    public sealed class TaskLists;
+}

@@ -1,0 +1,17 @@
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Tasks.Common;
+
+/// <summary>Internal messages that are sent to task actors.</summary>
+internal static class TaskMessages
+{
+    /// <summary>Resumes a task that a crash interrupted. No reply is sent.</summary>
+    public sealed record Resume(TaskId TaskId) : ITaskMessage;
+
+    /// <summary>A worker's progress report for a step. No reply is sent.</summary>
+    /// <param name="TaskId">The id of the task.</param>
+    /// <param name="StepId">The id of the step.</param>
+    /// <param name="Peer">The id of the worker's peer.</param>
+    /// <param name="Progress">A short description of the progress.</param>
+    public sealed record Progressed(TaskId TaskId, string StepId, string Peer, string Progress) : ITaskMessage;
+}
