@@ -137,6 +137,13 @@ public class TaskExecutionDecisionTests
         Assert.Equal((First.Worker, 1), (call.Worker, call.Step.Attempt));
     }
 
+    [Fact]
+    public void Settled_task_releases_waiters_after_a_restart()
+    {
+        var task = Driver.Funded().Route(First).Reply(Success).Do(t => t.OnSettled(Settlement)).Restart();
+        Assert.IsType<TaskEffects.NotifyWaiters>(Assert.Single(task.Effects));
+    }
+
     [Property(MaxTest = 500)]
     public void Any_order_of_failures_and_restarts_calls_only_persisted_attempts_and_settles_once((byte Action, byte Pick, byte Outcome)[] script)
     {

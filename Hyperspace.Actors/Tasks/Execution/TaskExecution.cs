@@ -62,7 +62,9 @@ internal sealed partial record TaskExecution(TaskId Id)
 
             // A crash may have occurred before the workers received the cancellation.
             { Spent: null } => Emit(new TaskEffects.CancelSteps([.. State.GetRunningSteps()])).Continue(now),
-            _ => this,
+
+            // No settlement follows, so mark the final view as available to later waiters.
+            _ => Emit(new TaskEffects.NotifyWaiters()),
         };
 
     /// <summary>Handles a request to run the task. A repeated request joins the existing task, and a different request is refused.</summary>
