@@ -41,7 +41,7 @@ public class ClusterAddressTests
         using var agent = new TcpClient();
         await agent.ConnectAsync(usual);
         await agent.Client.SendAsync("x"u8.ToArray());
-        using var carried = await api.AcceptAsync().WaitAsync(TimeSpan.FromSeconds(30));
+        using var carried = await api.AcceptAsync().WaitAsync(HangGuard.Timeout);
         Assert.Equal(1, await carried.ReceiveAsync(new byte[2]));
     }
 }

@@ -102,7 +102,7 @@ public class ClusterMemberTests(PostgresServer server)
             async () =>
             {
                 member = await cluster.JoinAsync();
-                await Eventually.TrueAsync(async () => (await Task.WhenAll(sessions.Select(member.HasSessionAsync))).Count(isThere => isThere) >= 5, 60);
+                await Eventually.TrueAsync(async () => (await Task.WhenAll(sessions.Select(member.HasSessionAsync))).Count(isThere => isThere) >= 5);
             }
         );
         await QueryDuringAsync(get => region.AskEntityAsync(get, EngineFixture.Timeout), member.LeaveAsync);
@@ -179,7 +179,7 @@ public class ClusterMemberTests(PostgresServer server)
                 var channel = (await payer.CallAsync("micropayments.channel.open", open))["channelId"]!.GetValue<string>();
                 Assert.True((await payer.BuyAsync(payee, cluster.Tool.Served))["ok"]!.GetValue<bool>());
                 await payer.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = channel });
-                await Eventually.TrueAsync(async () => await chain.TokensOfAsync(payee.Wallet) == held + 1000, 60);
+                await Eventually.TrueAsync(async () => await chain.TokensOfAsync(payee.Wallet) == held + 1000);
                 Assert.InRange(cluster.Tool.Served, 1, 16);
             }
         }

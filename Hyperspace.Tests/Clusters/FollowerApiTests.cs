@@ -42,7 +42,7 @@ public class FollowerApiTests(PostgresServer server)
                 Assert.Contains("No peer is running", doctor.Output, StringComparison.Ordinal);
                 Assert.DoesNotContain("Stop that program", doctor.Output, StringComparison.Ordinal);
                 standing.Add(StartAsync(name));
-                await Eventually.TrueAsync(() => File.Exists(Path.Combine(data, PeerLocation.UrlFileName)), 60);
+                await Eventually.TrueAsync(() => File.Exists(Path.Combine(data, PeerLocation.UrlFileName)));
                 agents.Add(ApiClient.ForDataDirectory(data));
             }
 

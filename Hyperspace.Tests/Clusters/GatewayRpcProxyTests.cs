@@ -130,13 +130,13 @@ public class GatewayRpcProxyTests(PostgresServer server)
         await PostgresServer.QueryAsync<int>(cluster.Database, "ALTER TABLE hyperspace.payments_journal RENAME TO away; SELECT 1");
         for (var number = 1; number <= 3; number++)
         {
-            var refused = await Assert.ThrowsAsync<CommandException>(() => buyer.BuyAsync(cluster.Gateway, number).WaitAsync(TimeSpan.FromSeconds(40)));
+            var refused = await Assert.ThrowsAsync<CommandException>(() => buyer.BuyAsync(cluster.Gateway, number).WaitAsync(HangGuard.Timeout));
             Assert.Contains("journal", refused.Message, StringComparison.Ordinal);
         }
 
         Assert.Equal(runs, cluster.Tool.Served);
         await PostgresServer.QueryAsync<int>(cluster.Database, "ALTER TABLE hyperspace.away RENAME TO payments_journal; SELECT 1");
-        await Eventually.TrueAsync(async () => (await buyer.CallAsync("micropayments.channel.list")).AsArray().All(c => !c!["inFlight"]!.GetValue<bool>()), 60);
+        await Eventually.TrueAsync(async () => (await buyer.CallAsync("micropayments.channel.list")).AsArray().All(c => !c!["inFlight"]!.GetValue<bool>()));
         Assert.True((await buyer.BuyAsync(cluster.Gateway, 4))["ok"]!.GetValue<bool>());
     }
 
@@ -191,14 +191,11 @@ public class GatewayRpcProxyTests(PostgresServer server)
         gate.Open();
         Assert.All(await Task.WhenAll(calls), answer => Assert.True(answer["ok"]!.GetValue<bool>(), answer.ToJsonString()));
         var number = buyers.Count;
-        await Eventually.TrueAsync(
-            async () =>
-            {
-                var answers = await Task.WhenAll(buyers.Select(buyer => buyer.BuyAsync(cluster.Gateway, number++)));
-                Assert.All(answers, answer => Assert.True(answer["ok"]!.GetValue<bool>(), answer.ToJsonString()));
-                return member.Status.ServedCallCount > 0;
-            },
-            60
-        );
+        await Eventually.TrueAsync(async () =>
+        {
+            var answers = await Task.WhenAll(buyers.Select(buyer => buyer.BuyAsync(cluster.Gateway, number++)));
+            Assert.All(answers, answer => Assert.True(answer["ok"]!.GetValue<bool>(), answer.ToJsonString()));
+            return member.Status.ServedCallCount > 0;
+        });
     }
 }

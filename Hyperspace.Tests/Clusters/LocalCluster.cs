@@ -72,12 +72,12 @@ internal sealed class LocalCluster : IAsyncDisposable
     public async Task<Member> JoinAsync()
     {
         var member = StartMember();
-        await Eventually.TrueAsync(() => member.Status.IsMember, 60);
+        await Eventually.TrueAsync(() => member.Status.IsMember);
         var (sharding, address) = (ClusterSharding.Get(Gateway.System), Cluster.Get(member.System).SelfAddress);
         foreach (var region in sharding.ShardTypeNames.Select(sharding.ShardRegion))
         {
             await Eventually.PollAsync(
-                () => region.Ask<CurrentRegions>(GetCurrentRegions.Instance, TimeSpan.FromSeconds(20)),
+                () => region.Ask<CurrentRegions>(GetCurrentRegions.Instance, HangGuard.Timeout),
                 known => known.Regions.Contains(address)
             );
         }
@@ -225,7 +225,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 
         public async Task<bool> HasSessionAsync(string id) =>
             (
-                await ClusterSharding.Get(System).ShardRegion("sessions").Ask<CurrentShardRegionState>(GetShardRegionState.Instance, TimeSpan.FromSeconds(20))
+                await ClusterSharding.Get(System).ShardRegion("sessions").Ask<CurrentShardRegionState>(GetShardRegionState.Instance, HangGuard.Timeout)
             ).Shards.Any(shard => shard.EntityIds.Contains(id));
 
         /// <summary>Leaves the cluster gracefully, as on SIGTERM.</summary>

@@ -202,9 +202,9 @@ public sealed class DiagnosisTests : IAsyncLifetime
                 var id = JsonNode.Parse(await new StreamReader(request.Body).ReadToEndAsync())!["id"]!.DeepClone();
                 return Results.Text($$"""{"jsonrpc":"2.0","id":{{id}},"result":"0x1"}""", "application/json");
             }));
-        var wrong = await ChainStatus.ReadAsync(Chain(new Uri(site.Urls.First() + "/secret-key")), new byte[20], TimeSpan.FromSeconds(5), default);
+        var wrong = await ChainStatus.ReadAsync(Chain(new Uri(site.Urls.First() + "/secret-key")), new byte[20], HangGuard.Timeout, default);
         Assert.Equal("The node configured for chain 8453 (base) serves chain 1 instead. Correct the RPC URL.", ChainFindings.FromStatus(wrong, "0x")!.Problem);
-        var down = await ChainStatus.ReadAsync(Chain(new Uri($"http://127.0.0.1:{FreePort()}/secret-key")), new byte[20], TimeSpan.FromSeconds(5), default);
+        var down = await ChainStatus.ReadAsync(Chain(new Uri($"http://127.0.0.1:{FreePort()}/secret-key")), new byte[20], HangGuard.Timeout, default);
         var finding = ChainFindings.FromStatus(down, "0x")!;
         Assert.Equal(("broken", "The node for chain 8453 (base) is unreachable (ConnectionError)."), (finding.Severity, finding.Problem));
         Assert.Contains("no funds for gas", ChainFindings.FromStatus(new ChainStatus("base", null, HasGas: false), "0x12")!.Problem, StringComparison.Ordinal);

@@ -22,7 +22,7 @@ namespace Hyperspace.Tests.Engine;
 internal sealed class EngineFixture : IAsyncDisposable
 {
     /// <summary>The time that a test waits for a response before it fails.</summary>
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     private readonly Action<AkkaConfigurationBuilder> _configure;
     private readonly Action<IServiceCollection>? _services;

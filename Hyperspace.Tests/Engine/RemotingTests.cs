@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.Engine;
 
 public class RemotingTests
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     // Longer than the authorized connection needs, which the test tries first as a control.
     private static readonly TimeSpan StrangersTimeout = TimeSpan.FromSeconds(3);

@@ -15,7 +15,7 @@ namespace Hyperspace.Tests.Host;
 /// <summary>Tests the HTTP and WebSocket API of a real peer.</summary>
 public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     [Fact]
     public async Task Health_endpoint_is_public_and_rpc_requires_the_token()

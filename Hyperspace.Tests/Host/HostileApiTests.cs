@@ -112,7 +112,7 @@ public sealed class HostileApiTests : IDisposable
         var clock = Stopwatch.StartNew();
         var batch = _http.PostAsync("rpc", new StringContent($"[{string.Join(',', Enumerable.Repeat(slow, 256))}]"));
         await _target.AssertHealthyAsync();
-        using var response = await batch.WaitAsync(TimeSpan.FromSeconds(20));
+        using var response = await batch.WaitAsync(HangGuard.Timeout);
         var answers = JsonNode.Parse(await response.Content.ReadAsStringAsync())!.AsArray();
         Assert.Equal(256, answers.Count(a => a!["result"] is JsonArray { Count: 0 } || a["error"] is not null));
         Assert.True(clock.Elapsed < TimeSpan.FromSeconds(20));

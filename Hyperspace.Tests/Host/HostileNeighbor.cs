@@ -12,7 +12,7 @@ namespace Hyperspace.Tests.Host;
 internal sealed class HostileNeighbor : IAsyncDisposable
 {
     public const string MeshSub = "/meshsub/1.1.0";
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan Timeout = HangGuard.Timeout;
     private readonly TargetPeer _target;
     private readonly Libp2pSwitch _switch;
     private long _gossipBytes;

@@ -10,6 +10,9 @@ namespace Hyperspace.Tests.Host;
 [Collection(HostileTests.Name)]
 public class HostilePeerTests(TargetPeer target)
 {
+    // Shorter than the hang guard, because the keep-alive closes any silent connection after 50 s and would make these tests pass.
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(20);
+
     private static readonly byte[] Multistream = [19, .. "/multistream/1.0.0\n"u8];
 
     [Theory]
@@ -88,7 +91,7 @@ public class HostilePeerTests(TargetPeer target)
     {
         using var keys = KeyPair.Generate();
         var connection = await HostileNeighbor.UpgradeAsync(target, keys);
-        using var timeout = new CancellationTokenSource(HostileNeighbor.Timeout);
+        using var timeout = new CancellationTokenSource(CloseTimeout);
         await connection.Channel.WriteAsync(frame, timeout.Token);
         Assert.True(await EndsAsync(connection, timeout.Token), what);
         await target.AssertHealthyAsync();
@@ -117,7 +120,7 @@ public class HostilePeerTests(TargetPeer target)
         }
 
         // The peer closes the connection once 1.25 MiB of responses are queued beyond the socket buffers. Hanging until the timeout fails the test.
-        using var timeout = new CancellationTokenSource(HostileNeighbor.Timeout);
+        using var timeout = new CancellationTokenSource(CloseTimeout);
         var sent = 0L;
         await Assert.ThrowsAsync<IOException>(async () =>
         {
@@ -137,7 +140,7 @@ public class HostilePeerTests(TargetPeer target)
 
     private static async Task<bool> EndsAsync(Socket socket)
     {
-        using var timeout = new CancellationTokenSource(HostileNeighbor.Timeout);
+        using var timeout = new CancellationTokenSource(CloseTimeout);
         var buffer = new byte[4096];
         try
         {

@@ -25,7 +25,7 @@ namespace Hyperspace.Tests.Host;
 internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSystem system, PeerIdentity identity, PeerIdentity payee, PeerOptions options)
 {
     private const ulong DepositMicro = 1_000;
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     // The worker for this task type is offline, so the task waits.
     private static readonly TaskRequest Task = new("\"something\"", "waiting", null, null, null, TimeSpan.FromHours(1));

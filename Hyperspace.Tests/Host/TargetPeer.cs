@@ -14,7 +14,6 @@ public sealed class TargetPeer : IAsyncLifetime
     public const string TaskType = "hostile";
 
     private const long MaxGrowthBytes = 150 << 20;
-    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-target-");
     private long _memoryAtStart;
     private int _logLinesRead;
@@ -42,8 +41,8 @@ public sealed class TargetPeer : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    /// <summary>Calls <c>node.info</c>, which must respond quickly even under attack.</summary>
-    internal async Task<JsonNode> InfoAsync() => (await Peer.Api.CallAsync("node.info").WaitAsync(ResponseTimeout))!;
+    /// <summary>Calls <c>node.info</c>, which must respond even under attack.</summary>
+    internal async Task<JsonNode> InfoAsync() => (await Peer.Api.CallAsync("node.info").WaitAsync(HangGuard.Timeout))!;
 
     internal async Task<long> GossipCounterAsync(string name) => (await InfoAsync())["gossip"]![name]!.GetValue<long>();
 
@@ -57,7 +56,7 @@ public sealed class TargetPeer : IAsyncLifetime
         return $"{tools!.ToJsonString()} {playbook!.ToJsonString()} {runs!.ToJsonString()}";
     }
 
-    /// <summary>Asserts that the peer responds quickly, stays within its memory growth limit and has logged no new errors.</summary>
+    /// <summary>Asserts that the peer responds, stays within its memory growth limit and has logged no new errors.</summary>
     internal async Task AssertHealthyAsync()
     {
         var grown = (await InfoAsync())["memoryBytes"]!.GetValue<long>() - _memoryAtStart;

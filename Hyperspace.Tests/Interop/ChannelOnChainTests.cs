@@ -17,7 +17,7 @@ namespace Hyperspace.Tests.Interop;
 public class ChannelOnChainTests
 {
     private const ulong Tokens = 10_000_000;
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     [ThoroughFact]
     public async Task Channel_is_funded_used_topped_up_and_closed_with_exact_balances()

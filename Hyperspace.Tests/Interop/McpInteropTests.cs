@@ -238,7 +238,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         await bridge.RegisterAsync(spec);
         await bridge.CallAsync("odd.change");
         ToolRunResult blocked;
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(10));
+        using var timeout = new CancellationTokenSource(HangGuard.Timeout);
         do
         {
             // The server's change notification arrives asynchronously. Calls succeed until it is processed.
@@ -259,7 +259,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         await using var bridge = new McpBridge();
         var spec = new McpServerSpec("stdio://no-such-command-here", [], new Dictionary<string, string>());
         bridge.Servers.Add(spec);
-        var (connection, refusal) = await bridge.Servers.ListAsync(spec.Key, TimeSpan.FromSeconds(30), CancellationToken.None);
+        var (connection, refusal) = await bridge.Servers.ListAsync(spec.Key, HangGuard.Timeout, CancellationToken.None);
         Assert.Null(connection);
         Assert.Equal(ErrorCodes.BridgeFailed, refusal!.Code);
         Assert.Contains("no-such-command-here", refusal.Message, StringComparison.Ordinal);

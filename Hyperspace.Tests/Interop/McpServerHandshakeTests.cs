@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>Tests the handshake with servers of every MCP revision, and the status that is reported while a server starts.</summary>
 public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
-    private static readonly TimeSpan LongTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LongTimeout = HangGuard.Timeout;
 
     [SkippableFact]
     public async Task Server_that_exits_on_server_discover_is_usable()

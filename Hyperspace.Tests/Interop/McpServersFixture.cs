@@ -88,7 +88,7 @@ public sealed class McpServersFixture : IAsyncLifetime
             process.ErrorDataReceived += (_, line) => CheckListening(line.Data);
             process.BeginOutputReadLine();
             process.BeginErrorReadLine();
-            await listening.Task.WaitAsync(TimeSpan.FromSeconds(20));
+            await listening.Task.WaitAsync(HangGuard.Timeout);
             return new HttpServer(process, port, path);
 
             void CheckListening(string? line)
@@ -132,9 +132,9 @@ internal sealed class McpBridge : IAsyncDisposable
 
     public async Task<IReadOnlyList<string>> RegisterAsync(McpServerSpec spec, params string[] wanted)
     {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        using var timeout = new CancellationTokenSource(HangGuard.Timeout);
         Servers.Add(spec);
-        var (connection, refusal) = await Servers.ListAsync(spec.Key, TimeSpan.FromSeconds(30), timeout.Token);
+        var (connection, refusal) = await Servers.ListAsync(spec.Key, HangGuard.Timeout, timeout.Token);
         Assert.Null(refusal);
         var decision = State.Decide(
             new AttachMcpServer(spec, connection!.ServerName, [.. connection.Tools.Values], wanted.Length > 0 ? wanted : null, Amount.MicroUsdc(0), ["bridge"])
@@ -149,7 +149,7 @@ internal sealed class McpBridge : IAsyncDisposable
 
     public async Task<ToolRunResult> CallAsync(string name, object? parameters = null, TimeSpan? timeout = null)
     {
-        using var deadline = new CancellationTokenSource(timeout ?? TimeSpan.FromSeconds(20));
+        using var deadline = new CancellationTokenSource(timeout ?? HangGuard.Timeout);
         return await CallAsync(name, parameters, deadline.Token);
     }
 

@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>Runs unmodified third-party HTTP payment clients on node: mppx, @x402/fetch and x402-fetch.</summary>
 public sealed class PayClients : IAsyncLifetime
 {
-    private static readonly TimeSpan ScriptTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ScriptTimeout = HangGuard.Timeout;
     private string? _missing;
 
     public async Task InitializeAsync()

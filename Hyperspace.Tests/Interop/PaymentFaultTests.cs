@@ -14,7 +14,7 @@ namespace Hyperspace.Tests.Interop;
 public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper output) : IClassFixture<PaymentFaultTests.Pair>
 {
     private const int PriceUnits = 1000;
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     public static TheoryData<string> Points => [.. ChargeFaults.All.Where(point => point != ChargeFaults.Refunded), .. FetchFaults.All];
 

@@ -81,8 +81,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
                 await network.Provider.Api.CallAsync("gossip.publish", new JsonObject { ["topic"] = "tests/sdk", ["data"] = "aGVsbG8=" });
                 return listening.IsCompleted;
             },
-            heard => heard,
-            timeoutSeconds: 60
+            heard => heard
         );
         Assert.Equal("hello", (await listening).GetValue<string>());
     }

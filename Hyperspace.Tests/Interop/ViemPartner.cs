@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>Runs viem on Node.js as an independent implementation of keccak256, secp256k1 and EIP-712 for cross-checking signatures.</summary>
 public sealed class ViemPartner : IAsyncLifetime
 {
-    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ResponseTimeout = HangGuard.Timeout;
     private string? _missing;
 
     public async Task InitializeAsync() => _missing = await NpmFolder.InstallAsync("viem");

@@ -166,7 +166,7 @@ public class PassivatedTaskTypeTests
         {
             await peer
                 .Engine.System.ActorSelection($"{peer.Engine.Get<LearningExtensions.TaskTypes>().Path.ToStringWithoutAddress()}/{taskType}/runs")
-                .ResolveOne(TimeSpan.FromMilliseconds(200));
+                .ResolveOne(HangGuard.Timeout);
             return true;
         }
         catch (ActorNotFoundException)

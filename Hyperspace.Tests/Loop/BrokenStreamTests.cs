@@ -10,7 +10,7 @@ public class BrokenStreamTests
     private const int Tokens = 200;
     private const int ReceivedTokens = 10;
     private const decimal ReceivedCost = 0.000015m;
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     [ThoroughFact]
     public async Task Broken_stream_is_not_charged_further_and_the_next_call_is_paid_immediately()

@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.Loop;
 [Collection(PaidPairCollection.Name)]
 public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     /// <summary>The crash points: all of them in a thorough run, otherwise one for each side.</summary>
     public static TheoryData<string> Points => [.. Thorough.Of(ChannelFaults.All, ["payer.resolved", "payee.voucher-taken"])];

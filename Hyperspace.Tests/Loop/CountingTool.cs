@@ -73,7 +73,7 @@ internal sealed class CountingTool : IAsyncDisposable
 
     internal sealed class Gate : IDisposable
     {
-        private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+        private static readonly TimeSpan Timeout = HangGuard.Timeout;
         private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private readonly TaskCompletionSource _open = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

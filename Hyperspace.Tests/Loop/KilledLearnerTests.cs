@@ -131,7 +131,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         }
 
         // Credits and outcomes of the latest runs may be delayed, but must not be lost.
-        await Eventually.PollAsync(() => FindMissingAsync(storm), missing => missing is null, timeoutSeconds: 60);
+        await Eventually.PollAsync(() => FindMissingAsync(storm), missing => missing is null);
     }
 
     private async Task<string?> FindMissingAsync(LearningStorm storm)

@@ -117,7 +117,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
 
     private async Task UntilCountedAsync(BulletEvidence evidence)
     {
-        Assert.Equal(evidence, await Eventually.PollAsync(CountedAsync, counted => counted.Total >= evidence.Total, timeoutSeconds: 60));
+        Assert.Equal(evidence, await Eventually.PollAsync(CountedAsync, counted => counted.Total >= evidence.Total));
     }
 
     private async Task<BulletEvidence> CountedAsync() =>

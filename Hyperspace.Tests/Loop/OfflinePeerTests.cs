@@ -7,7 +7,6 @@ namespace Hyperspace.Tests.Loop;
 /// <summary>Tests that a peer that was offline catches up on the gossip that it missed.</summary>
 public sealed class OfflinePeerTests : IAsyncLifetime
 {
-    private const int TimeoutSeconds = 10;
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-away-");
     private PaidPair _pair = null!;
 
@@ -37,15 +36,15 @@ public sealed class OfflinePeerTests : IAsyncLifetime
         );
         var expected = await GetGossipStateAsync(stayed);
 
-        await using var away = await StartAsync("away");
+        // Periodic sync is disabled, so only the sync after connecting can deliver the missed records.
+        await using var away = await StartAsync("away", new LearningOptions { SyncInterval = HangGuard.Never });
         await Eventually.TrueAsync(
             async () =>
             {
                 var known = await GetGossipStateAsync(away);
                 return JsonNode.DeepEquals(expected.Settlements, known.Settlements) && Math.Abs(expected.Reputation - known.Reputation) < 0.001;
             },
-            TimeoutSeconds,
-            "the reconnected peer has the same reputation and settlements"
+            what: "the reconnected peer has the same reputation and settlements"
         );
     }
 
@@ -58,11 +57,12 @@ public sealed class OfflinePeerTests : IAsyncLifetime
         return (reputation!["reputation"]!.GetValue<double>(), settlements!["heard"]!.AsArray());
     }
 
-    private Task<PeerProcess> StartAsync(string name) =>
+    private Task<PeerProcess> StartAsync(string name, LearningOptions? learning = null) =>
         PeerProcess.StartAsync(
             new PeerOptions
             {
                 DataDirectory = Path.Combine(_directory.FullName, name),
+                Learning = learning ?? new LearningOptions(),
                 Bootstrap = [Hyperspace.Libp2p.Multiformats.Multiaddr.Parse(_pair.Payee.Listen)],
             },
             apiPort: 0,

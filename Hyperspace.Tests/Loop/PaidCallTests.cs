@@ -103,7 +103,7 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
                     }
                 })
                 .ToList();
-            await reached.Task.WaitAsync(TimeSpan.FromSeconds(60));
+            await reached.Task.WaitAsync(HangGuard.Timeout);
             await KillAndRestartAsync(pair, victim);
             await Task.WhenAll(calls);
 

@@ -176,7 +176,7 @@ internal sealed class PaidPair : IAsyncDisposable
 
         Payee.CrashAt("payee.delivered");
         gate.Open();
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var timeout = new CancellationTokenSource(HangGuard.Timeout);
         Assert.Equal(137, await Payee.WaitForExitAsync(timeout.Token));
     }
 

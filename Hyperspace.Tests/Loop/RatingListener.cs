@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Loop;
 /// <summary>Subscribes to the ratings that a peer receives, using the peer's WebSocket API.</summary>
 internal sealed class RatingListener : IDisposable
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
     private readonly ClientWebSocket _socket = new();
 
     private RatingListener() { }

@@ -29,7 +29,7 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
         }
 
         // If the payment is persisted asynchronously, the first response may still arrive.
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var timeout = new CancellationTokenSource(HangGuard.Timeout);
         Assert.Equal(137, await pair.Payer.WaitForExitAsync(timeout.Token));
         await Task.WhenAny(call);
         await RestartPayerAsync(pair);

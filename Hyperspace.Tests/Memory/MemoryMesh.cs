@@ -45,8 +45,7 @@ internal sealed class MemoryMesh : IAsyncDisposable
                 (await Task.WhenAll(mesh._members.Select(member => member.AskAsync<MemoryStatus>(new MemoryCommands.GetStatus())))).All(s =>
                     s.ReplicaPeers == peers
                 ),
-            30,
-            "every peer has discovered all replica peers"
+            what: "every peer has discovered all replica peers"
         );
         return mesh;
     }

@@ -78,8 +78,7 @@ internal sealed class MemoryNetwork : IAsyncDisposable
                 var known = await Task.WhenAll(_members.Select(async member => (await member.CallAsync("memory.status"))!["holders"]!.GetValue<int>()));
                 return known.Distinct().Count() == 1 && known[0] == _members.Count(member => member.Profile == PeerProfile.Full);
             },
-            30,
-            "every peer has discovered all replica peers"
+            what: "every peer has discovered all replica peers"
         );
 
     public async ValueTask DisposeAsync()

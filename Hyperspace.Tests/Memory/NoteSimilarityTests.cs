@@ -81,7 +81,7 @@ public class NoteSimilarityTests
 
         // // Embeddings that complete after the timeout are used for the next query.
         answer.SetResult();
-        await Eventually.TrueAsync(async () => (await reader.RerankAsync("when can I write", Notes))[0].Id == "b", 20, "the notes have been embedded");
+        await Eventually.TrueAsync(async () => (await reader.RerankAsync("when can I write", Notes))[0].Id == "b", what: "the notes have been embedded");
         stub.Fails = true;
         Assert.Equal(["a", "b"], (await reader.RerankAsync("when can I write", Notes)).Select(note => note.Id));
         Assert.Contains("the endpoint returned HTTP status 503", reasons);
@@ -100,8 +100,7 @@ public class NoteSimilarityTests
         var recall = new MemoryCommands.Recall("how not to get wet", MemoryScopes.Mine);
         await Eventually.TrueAsync(
             async () => (await peer.AskAsync<MemoriesFound>(recall)).Notes is [{ Content: "Take an umbrella." }],
-            20,
-            "the notes have been embedded"
+            what: "the notes have been embedded"
         );
         stub.Fails = true;
         Assert.Empty((await peer.AskAsync<MemoriesFound>(recall)).Notes);

@@ -51,8 +51,7 @@ public class PartitionTests
                 var found = await Task.WhenAll(mesh.Members.Select(member => member.RecallAsync("lighthouses")));
                 return found.All(notes => notes.SequenceEqual(expected.Order()));
             },
-            60,
-            "every peer finds the same notes"
+            what: "every peer finds the same notes"
         );
     }
 

@@ -25,7 +25,7 @@ public class RecallDeduplicationTests
 
         async Task<ulong> FingerprintAsync()
         {
-            var announcement = await caller.CallUnaryAsync(replica, RpcMethods.MemoryHolder, default, TimeSpan.FromSeconds(20));
+            var announcement = await caller.CallUnaryAsync(replica, RpcMethods.MemoryHolder, default, HangGuard.Timeout);
             return ReplicaAnnouncements.OpenDirect(replica, announcement, DateTimeOffset.UtcNow)!.Replica.GetContent(vnode).Fingerprint;
         }
 
@@ -38,7 +38,7 @@ public class RecallDeduplicationTests
                 Searched = { searched },
                 Limit = 10,
             };
-            var answer = await caller.CallUnaryAsync(replica, RpcMethods.MemoryRecall, request.ToByteArray(), TimeSpan.FromSeconds(20));
+            var answer = await caller.CallUnaryAsync(replica, RpcMethods.MemoryRecall, request.ToByteArray(), HangGuard.Timeout);
             return MemoryRecallReply.Parser.ParseFrom(answer.Span).Candidates.Count;
         }
     }

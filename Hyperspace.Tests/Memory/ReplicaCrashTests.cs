@@ -39,8 +39,7 @@ public sealed class ReplicaCrashTests : IAsyncLifetime
     {
         await Eventually.TrueAsync(
             async () => (await Task.WhenAll(_peers.Select(peer => peer.Api.CallAsync("memory.status")))).All(s => s!["holders"]!.GetValue<int>() == 4),
-            60,
-            "every peer has discovered all replica peers"
+            what: "every peer has discovered all replica peers"
         );
         var stored = await Task.WhenAll(
             Enumerable

@@ -22,7 +22,7 @@ public class StorageQuotaTests
         var refused = await StoreAsync(author, "second " + text);
         Assert.Equal(1, refused.ReplicaCount);
         Assert.Contains("memory-storage", refused.Refusal, StringComparison.Ordinal);
-        await Eventually.TrueAsync(async () => await HeldAsync(replica) == 1, 30, "the replica has the first note");
+        await Eventually.TrueAsync(async () => await HeldAsync(replica) == 1, what: "the replica has the first note");
         Assert.Contains("first " + text, await replica.RecallAsync("first"));
 
         var tool = new MemoryStorageTool(replica.Engine.Services.GetRequiredService<Akka.Hosting.ActorRegistry>(), TimeProvider.System);
@@ -35,7 +35,7 @@ public class StorageQuotaTests
         Assert.Equal(2, (await StoreAsync(author, "third " + text)).ReplicaCount);
 
         // // The rejected note is replicated again.
-        await Eventually.TrueAsync(async () => await HeldAsync(replica) == 3, 30, "the replica has the note that it previously rejected");
+        await Eventually.TrueAsync(async () => await HeldAsync(replica) == 3, what: "the replica has the note that it previously rejected");
         Assert.False((await tool.RunAsync(default, JsonSerializer.SerializeToElement(new { peerId = "nobody" }), CancellationToken.None)).Ok);
     }
 

@@ -93,7 +93,7 @@ public class AntiEntropyActorTests : LongTimeoutTestKit
     private uint Count(IActorRef actor)
     {
         var request = new SetSyncRequest { Set = "test", Prefixes = { ByteString.Empty } };
-        return actor.Ask<SetSyncReply>(request, TimeSpan.FromSeconds(10)).GetAwaiter().GetResult().Ranges[0].Count;
+        return actor.Ask<SetSyncReply>(request, HangGuard.Timeout).GetAwaiter().GetResult().Ranges[0].Count;
     }
 
     private IActorRef Start()

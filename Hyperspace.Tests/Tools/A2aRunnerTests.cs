@@ -150,7 +150,7 @@ public sealed class A2aRunnerTests : IDisposable
         var where = new AgentInterface(agent.Urls.Single(), IsRest: false, IsLegacy: false, "", Streams: true);
         var tool = new ToolDefinition("agent", "", [], A2aRunner.InputSchema, Amount.MicroUsdc(0));
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(TimeSpan.FromSeconds(20));
+        timeout.CancelAfter(HangGuard.Timeout);
         return await new A2aRunner(_http, TimeProvider.System).RunAsync(
             tool,
             new A2aConfiguration(where, headers, false).ToString(),

@@ -12,7 +12,7 @@ namespace Hyperspace.Tests.Transport;
 
 public class ConnectionGuardianTests : LongTimeoutTestKit
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     [Fact]
     public async Task Peers_are_dialed_listed_and_disconnected_and_subscribers_are_notified()

@@ -15,7 +15,7 @@ namespace Hyperspace.Tests.Transport;
 
 public class DhtGuardianTests : LongTimeoutTestKit
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
     private static readonly KademliaOptions Options = new() { Validators = new Dictionary<string, IRecordValidator> { ["v"] = new AnyValue() } };
     private static readonly byte[] Key = Encoding.ASCII.GetBytes("/v/name");
     private static readonly byte[] Multihash = [0x12, 0x20, .. SHA256.HashData("content"u8)];

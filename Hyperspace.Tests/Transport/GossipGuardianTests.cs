@@ -25,7 +25,7 @@ public class GossipGuardianTests : LongTimeoutTestKit
         await ExpectMsgAsync<GossipPublished>();
 
         Sys.ActorSelection("/user/gossip/*").Tell(Kill.Instance);
-        await ExpectMsgAsync<GossipSubscribed>(m => Assert.Equal("kept", m.Topic), TimeSpan.FromSeconds(10));
+        await ExpectMsgAsync<GossipSubscribed>(m => Assert.Equal("kept", m.Topic), HangGuard.Timeout);
         Assert.Equal(["kept"], pubSub.Topics);
         guardian.Tell(new GossipCommands.Publish("kept", [2]));
         await ExpectMsgAsync<GossipPublished>();
@@ -41,7 +41,7 @@ public class GossipGuardianTests : LongTimeoutTestKit
         guardian.Tell(new GossipCommands.Subscribe("topic"), subscriber);
         await subscriber.ExpectMsgAsync<GossipSubscribed>();
         Sys.Stop(subscriber);
-        await AwaitConditionAsync(() => Task.FromResult(pubSub.Topics.Count == 0), TimeSpan.FromSeconds(10));
+        await AwaitConditionAsync(() => Task.FromResult(pubSub.Topics.Count == 0), HangGuard.Timeout);
     }
 
     [Theory]

@@ -25,7 +25,7 @@ public class SlowReaderTests : LongTimeoutTestKit
     private const long Gigabyte = 1L << 30;
     private const long MaxMemoryGrowth = 64L << 20;
     private const string NonReadingProtocol = "/test/deaf/1.0.0";
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     [Theory]
     [InlineData(1)]

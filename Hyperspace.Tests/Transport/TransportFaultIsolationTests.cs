@@ -15,7 +15,7 @@ namespace Hyperspace.Tests.Transport;
 /// <summary>Tests that the crash of any transport actor does not affect open streams, calls, subscriptions or the other actors.</summary>
 public class TransportFaultIsolationTests : LongTimeoutTestKit
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     [Theory]
     [InlineData("connections")]

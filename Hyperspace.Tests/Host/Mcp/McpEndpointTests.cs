@@ -123,7 +123,7 @@ public sealed partial class McpEndpointTests(PeerProcessFixture buyer, PaidPeerF
         // Release the tool only after the peer has received the second call. Before that, the peer may not have noticed that the first call was canceled.
         var progress = new ProgressRecorder();
         var again = client.CallToolAsync("call_tool", Call("slow"), progress).AsTask();
-        await progress.First.Task.WaitAsync(TimeSpan.FromSeconds(15));
+        await progress.First.Task.WaitAsync(HangGuard.Timeout);
         gate.Open();
         Assert.Equal($"served {_served + 1}", Assert.IsType<TextContentBlock>((await again).Content[0]).Text);
         Assert.StartsWith("0.99 USDC left", await CallSuccessfullyAsync(client, "status", []), StringComparison.Ordinal);
@@ -141,7 +141,7 @@ public sealed partial class McpEndpointTests(PeerProcessFixture buyer, PaidPeerF
         using var gate = seller.Tool.Close();
         var progress = new ProgressRecorder();
         var call = client.CallToolAsync("call_tool", Call("slow"), progress).AsTask();
-        var first = await progress.First.Task.WaitAsync(TimeSpan.FromSeconds(15));
+        var first = await progress.First.Task.WaitAsync(HangGuard.Timeout);
         gate.Open();
         Assert.Equal("Running 'slow'.", first.Message);
         Assert.True(first.Progress > 0);

@@ -155,5 +155,5 @@ public sealed class NetCommandDispatcherTests : IAsyncLifetime
 
     private Task<JsonElement> ReceivedAsync(string topic) => _two.CallAsync("received", new { topic });
 
-    private async Task<JsonElement> EventAsync() => await _two.Events.ReadAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(30));
+    private async Task<JsonElement> EventAsync() => await _two.Events.ReadAsync().AsTask().WaitAsync(HangGuard.Timeout);
 }

@@ -261,7 +261,7 @@ public sealed class ExperienceStoreTests : IDisposable
         Assert.Equal(RunWriteResult.Stored, await WithTimeout(store.KeepAsync(second)));
         Assert.Equal(2, (await store.GetIdsAsync(Runs.TaskType)).Advertised.Count);
 
-        static Task<RunWriteResult> WithTimeout(Task<RunWriteResult> written) => written.WaitAsync(TimeSpan.FromSeconds(60));
+        static Task<RunWriteResult> WithTimeout(Task<RunWriteResult> written) => written.WaitAsync(HangGuard.Timeout);
     }
 
     [Fact]

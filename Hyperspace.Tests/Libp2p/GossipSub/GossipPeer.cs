@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Libp2p.GossipSub;
 /// <summary>A loopback switch that runs GossipSub.</summary>
 internal sealed class GossipPeer : IAsyncDisposable
 {
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     private GossipPeer(TestSwitch network, GossipSubService gossip)
     {

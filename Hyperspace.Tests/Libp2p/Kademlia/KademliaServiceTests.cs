@@ -146,7 +146,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
         {
             await using var stream = await b.OpenStreamAsync(a.LocalPeer, ["/hyperspace/kad/1.0.0"]);
             await stream.WriteAsync(Convert.FromHexString(bad));
-            await Assert.ThrowsAsync<IOException>(() => stream.ReadAsync(new byte[1]).AsTask().WaitAsync(TimeSpan.FromSeconds(20)));
+            await Assert.ThrowsAsync<IOException>(() => stream.ReadAsync(new byte[1]).AsTask().WaitAsync(HangGuard.Timeout));
         }
 
         Assert.Null(a.Fault);

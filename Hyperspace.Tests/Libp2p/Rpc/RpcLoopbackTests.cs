@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Libp2p.Rpc;
 /// <summary>Tests RPC calls between two switches over TCP, Noise and Yamux.</summary>
 public sealed class RpcLoopbackTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan Deadline = HangGuard.Timeout;
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _cancelled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TestSwitch _caller = null!;
@@ -91,7 +91,7 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     public async Task Caller_cancellation_cancels_the_handler()
     {
         using var cancel = new CancellationTokenSource();
-        var call = _client.CallUnaryAsync(Callee, "wait", default, Deadline, cancel.Token);
+        var call = _client.CallUnaryAsync(Callee, "wait", default, 2 * Deadline, cancel.Token);
         await _started.Task.WaitAsync(Deadline);
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);

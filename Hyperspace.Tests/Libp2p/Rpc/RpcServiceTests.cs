@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Libp2p.Rpc;
 /// <summary>RPC tests that need a fake clock or raw bytes. The loopback tests cover the other cases over real sockets.</summary>
 public sealed class RpcServiceTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = HangGuard.Timeout;
     private readonly FakeTimeProvider _time = new();
     private readonly InMemorySwitch _caller;
     private readonly InMemorySwitch _callee;

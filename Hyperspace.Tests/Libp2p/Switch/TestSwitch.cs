@@ -11,7 +11,7 @@ namespace Hyperspace.Tests.Libp2p.Switch;
 internal sealed class TestSwitch : IAsyncDisposable, ISwitchObserver
 {
     public const string Echo = "/hyperspace/echo/1.0.0";
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     private readonly ConcurrentQueue<string> _events = new();
     private readonly SemaphoreSlim _eventArrived = new(0);

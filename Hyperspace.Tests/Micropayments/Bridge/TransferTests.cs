@@ -80,7 +80,7 @@ public sealed class TransferTests
 
     private sealed record TwoChains(LocalChain First, LocalChain Second, EngineFixture Payer, EngineFixture Payee) : IAsyncDisposable
     {
-        private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+        private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
         public string PayeeId => ChannelPair.Payee.PeerId.ToString();
 
@@ -107,8 +107,7 @@ public sealed class TransferTests
         public Task<ChannelTransferView> UntilOverAsync(ChannelId channelId) =>
             Eventually.PollAsync(
                 () => TransferAsync<ChannelTransferView>(new TransferCommands.Get(channelId)),
-                view => view.Step is TransferStep.Done or TransferStep.Failed,
-                timeoutSeconds: 60
+                view => view.Step is TransferStep.Done or TransferStep.Failed
             );
 
         public async ValueTask DisposeAsync()

@@ -350,9 +350,9 @@ public sealed class FetchActorTests : IAsyncLifetime
                 body,
                 Amount.MicroUsdc(maxPrice),
                 key,
-                TimeSpan.FromSeconds(10)
+                HangGuard.Timeout
             ),
-            EngineFixture.Timeout
+            HangGuard.Timeout
         );
 
     private async Task<FetchResponse> FetchedAsync(string key) => Assert.IsType<FetchResponse>(await FetchAsync(key));

@@ -193,17 +193,8 @@ public sealed class StripePaymentTests : IAsyncLifetime
 
     private Task<object> FetchAsync(string key, ulong maxPrice = 500_000) =>
         Fetches.Ask<object>(
-            new FetchCommands.Fetch(
-                Session,
-                _shop.Url,
-                "GET",
-                new Dictionary<string, string>(),
-                null,
-                Amount.MicroUsdc(maxPrice),
-                key,
-                TimeSpan.FromSeconds(10)
-            ),
-            EngineFixture.Timeout
+            new FetchCommands.Fetch(Session, _shop.Url, "GET", new Dictionary<string, string>(), null, Amount.MicroUsdc(maxPrice), key, HangGuard.Timeout),
+            HangGuard.Timeout
         );
 
     private Task CheckAuthorizationsAsync() => Fetches.Ask<AuthorizationsChecked>(new CheckAuthorizations(), EngineFixture.Timeout);

@@ -135,7 +135,7 @@ public sealed class TokenMeterTests : LongTimeoutTestKit
         Assert.IsType<VoucherAccepted>(
             await _channel.Ask<object>(
                 new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, PayerId, new() { CumulativeMicro = cumulative }),
-                TimeSpan.FromSeconds(10)
+                HangGuard.Timeout
             )
         );
 

@@ -24,7 +24,7 @@ internal sealed class HostilePeer : IAsyncDisposable
 {
     public const string Tool = "count";
     public const ulong Price = 1_000;
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan Timeout = HangGuard.Timeout;
     private readonly Libp2pSwitch _switch;
     private readonly RpcService _rpc;
     private int _recordRequestCount;

@@ -318,7 +318,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     private async Task<string> BeginAsync(decimal max) =>
         (await payer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = max } }))["result"]!["id"]!.GetValue<string>();
 
-    private Task<JsonNode> InvokeAsync(HostilePeer provider, string session, int timeoutMs = 20_000, decimal? maxPrice = 10) =>
+    private Task<JsonNode> InvokeAsync(HostilePeer provider, string session, int timeoutMs = HangGuard.Milliseconds, decimal? maxPrice = 10) =>
         payer.CallAsync(
             "tool.invoke",
             new JsonObject

@@ -184,7 +184,7 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
             )["toolId"]!.GetValue<string>();
     }
 
-    private Task<JsonNode> InvokeAsync(string tool, string key, int number, int timeoutMs = 30_000, decimal maxPrice = 0.01m) =>
+    private Task<JsonNode> InvokeAsync(string tool, string key, int number, int timeoutMs = HangGuard.Milliseconds, decimal maxPrice = 0.01m) =>
         buyer.CallAsync(
             "tool.invoke",
             new JsonObject

@@ -214,7 +214,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     private async Task<string> BeginAsync() =>
         (await CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["id"]!.GetValue<string>();
 
-    private Task<JsonNode> InvokeAsync(string session, string? fail = null, int timeoutMs = 20_000) =>
+    private Task<JsonNode> InvokeAsync(string session, string? fail = null, int timeoutMs = HangGuard.Milliseconds) =>
         CallAsync(
             "tool.invoke",
             new JsonObject
