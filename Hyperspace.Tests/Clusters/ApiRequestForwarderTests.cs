@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
@@ -72,13 +71,15 @@ public sealed class ApiRequestForwarderTests : IAsyncLifetime
     [Fact]
     public async Task Readiness_probe_fails_immediately_when_there_is_no_leader()
     {
+        // The request is sent before the forwarder starts, and time stands still, so any wait for a leader hangs.
         var port = Bind();
-        await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, TimeProvider.System);
-        using var balancer = Client(port);
-        var clock = Stopwatch.StartNew();
-        using var answer = await balancer.GetAsync("readyz");
-        Assert.True(clock.Elapsed < ForwardingLimits.LeaderWaitTimeout);
-        Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
+        port.Listen();
+        using var balancer = new TcpClient();
+        await balancer.ConnectAsync((IPEndPoint)port.LocalEndPoint!);
+        await balancer.GetStream().WriteAsync("GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray());
+        await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, new FakeTimeProvider());
+        using var response = new StreamReader(balancer.GetStream());
+        Assert.StartsWith("HTTP/1.1 503", await response.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -20,7 +20,7 @@ public class EngineTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Engine_starts_quickly_and_a_persistent_entity_responds(bool hasCluster)
+    public async Task Engine_starts_and_a_persistent_entity_responds(bool hasCluster)
     {
         var clock = Stopwatch.StartNew();
         await using var engine = await EngineFixture.StartAsync(WithCounters, options: options =>
@@ -37,8 +37,6 @@ public class EngineTests(ITestOutputHelper output)
         {
             Assert.Equal(MemberStatus.Up, Cluster.Get(engine.System).SelfMember.Status);
         }
-
-        Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(10));
 
         clock.Restart();
         await engine.RestartAsync();

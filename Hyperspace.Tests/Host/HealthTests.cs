@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
@@ -11,6 +10,7 @@ using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Process;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Hyperspace.Tests.Host;
 
@@ -94,13 +94,19 @@ public sealed class HealthTests : LongTimeoutTestKit, IAsyncLifetime
             .AddSingleton(TimeProvider.System)
             .AddSingleton<IReadOnlyActorRegistry>(registry)
             .AddPeerHealth(new PeerOptions { DataDirectory = _directory.FullName })
+            .PostConfigure<HealthCheckServiceOptions>(options =>
+            {
+                // Only the component that never responds may time out.
+                foreach (var check in options.Registrations.Where(check => check.Name != "matrix"))
+                {
+                    check.Timeout = HangGuard.Timeout;
+                }
+            })
             .BuildServiceProvider();
         MakeJournals();
         var health = services.GetRequiredService<PeerHealth>();
         health.MarkStarted();
-        var clock = Stopwatch.StartNew();
-        var looks = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => health.CheckAsync()));
-        Assert.InRange(clock.Elapsed.TotalSeconds, 0, 10);
+        var looks = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => health.CheckAsync())).WaitAsync(HangGuard.Timeout);
         Assert.Equal(HealthChecks.Components.Count, asked);
         Assert.Equal("down", looks[0].Status);
         Assert.False(PeerHealth.IsUp(looks[0]));

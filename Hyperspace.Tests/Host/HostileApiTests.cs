@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
@@ -109,13 +108,13 @@ public sealed class HostileApiTests : IDisposable
     public async Task Batch_of_256_slow_calls_completes_without_blocking_other_requests()
     {
         var slow = Call("tool.discover", """{"capabilities":["nobody-has-it"],"timeoutMs":1000}""");
-        var clock = Stopwatch.StartNew();
+
+        // Run one after another, the calls would take 256 s and exceed the hang guard.
         var batch = _http.PostAsync("rpc", new StringContent($"[{string.Join(',', Enumerable.Repeat(slow, 256))}]"));
         await _target.AssertHealthyAsync();
         using var response = await batch.WaitAsync(HangGuard.Timeout);
         var answers = JsonNode.Parse(await response.Content.ReadAsStringAsync())!.AsArray();
         Assert.Equal(256, answers.Count(a => a!["result"] is JsonArray { Count: 0 } || a["error"] is not null));
-        Assert.True(clock.Elapsed < TimeSpan.FromSeconds(20));
         await _target.AssertHealthyAsync();
     }
 

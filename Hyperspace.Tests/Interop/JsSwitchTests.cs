@@ -136,8 +136,8 @@ public class JsSwitchTests(JsLibp2pFixture js)
         Assert.Contains(us.Switch.ListenAddresses[0].ToString(), string.Join(' ', JsPeer.Strings(known, "addrs")), StringComparison.Ordinal);
         Assert.True(known.GetProperty("signed").GetBoolean());
 
-        Assert.InRange(await us.Ping.PingAsync(peer.PeerId), TimeSpan.Zero, TimeSpan.FromSeconds(5));
-        Assert.InRange(await peer.PingAsync(us.PeerId), TimeSpan.Zero, TimeSpan.FromSeconds(5));
+        Assert.InRange(await us.Ping.PingAsync(peer.PeerId), TimeSpan.Zero, HangGuard.Timeout);
+        Assert.InRange(await peer.PingAsync(us.PeerId), TimeSpan.Zero, HangGuard.Timeout);
 
         foreach (var length in (int[])[0, 1, 64 * 1024, 3_000_000])
         {

@@ -100,9 +100,8 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         var names = await bridge.RegisterAsync(partner.Everything());
         var slow = names.Single(n => n.EndsWith(".trigger-long-running-operation", StringComparison.Ordinal));
         var echo = names.Single(n => n.EndsWith(".echo", StringComparison.Ordinal));
-        var started = Stopwatch.GetTimestamp();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => bridge.CallAsync(slow, new { duration = 60, steps = 2 }, TimeSpan.FromMilliseconds(500)));
-        Assert.True(Stopwatch.GetElapsedTime(started) < TimeSpan.FromSeconds(10));
+        var call = bridge.CallAsync(slow, new { duration = HangGuard.Never.TotalSeconds, steps = 2 }, TimeSpan.FromMilliseconds(500));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call.WaitAsync(HangGuard.Timeout));
         Assert.True((await bridge.CallAsync(echo, new { message = "still here" })).Ok);
     }
 

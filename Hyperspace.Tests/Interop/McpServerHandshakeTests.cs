@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Contracts;
 using Microsoft.Extensions.Time.Testing;
@@ -8,8 +7,6 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>Tests the handshake with servers of every MCP revision, and the status that is reported while a server starts.</summary>
 public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
-    private static readonly TimeSpan LongTimeout = HangGuard.Timeout;
-
     [SkippableFact]
     public async Task Server_that_exits_on_server_discover_is_usable()
     {
@@ -79,12 +76,12 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         await using var server = await partner.StartModernAsync("serve", "the-token");
         await using var bridge = new McpBridge();
         bridge.Servers.Add(server.Spec);
-        Assert.Contains("headers", (await bridge.Servers.ListAsync(server.Spec.Key, LongTimeout, default)).Refusal?.Message, StringComparison.Ordinal);
+        Assert.Contains("headers", (await bridge.Servers.ListAsync(server.Spec.Key, HangGuard.Timeout, default)).Refusal?.Message, StringComparison.Ordinal);
         var wrong = server.Spec with { Headers = new Dictionary<string, string> { ["Authorization"] = "Bearer another-token" } };
         bridge.Servers.Add(wrong);
         Assert.DoesNotContain(
             "another-token",
-            (await bridge.Servers.ListAsync(wrong.Key, LongTimeout, default)).Refusal?.Message + wrong,
+            (await bridge.Servers.ListAsync(wrong.Key, HangGuard.Timeout, default)).Refusal?.Message + wrong,
             StringComparison.Ordinal
         );
         await bridge.RegisterAsync(server.Spec with { Headers = new Dictionary<string, string> { ["Authorization"] = "Bearer the-token" } });
@@ -101,7 +98,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
             new Dictionary<string, string> { ["KEY"] = "sk-12345678" }
         );
         bridge.Servers.Add(spec);
-        var (_, refusal) = await bridge.Servers.ListAsync(spec.Key, LongTimeout, default);
+        var (_, refusal) = await bridge.Servers.ListAsync(spec.Key, HangGuard.Timeout, default);
         Assert.Equal(ErrorCodes.BridgeFailed, refusal?.Code);
         Assert.Contains("no such key: [secret]", refusal!.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("no such key", (await bridge.Servers.ConnectAsync(spec.Key, default)).Refusal!.Message, StringComparison.Ordinal);
@@ -166,13 +163,6 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
     private static async Task CancelAsync(McpBridge bridge)
     {
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => bridge.CallAsync("modern.hang", timeout: TimeSpan.FromMilliseconds(500)));
-        var started = Stopwatch.GetTimestamp();
-        string count;
-        while ((count = (await bridge.CallAsync("modern.cancelled")).Content) == "0")
-        {
-            Assert.True(Stopwatch.GetElapsedTime(started) < LongTimeout, "The server did not receive the cancellation.");
-        }
-
-        Assert.Equal("1", count);
+        Assert.Equal("1", await Eventually.PollAsync(async () => (await bridge.CallAsync("modern.cancelled")).Content, count => count != "0"));
     }
 }

@@ -47,8 +47,8 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
         var life = RunLifecycleAsync(pair, id => session = id);
 
         // Exit code 137 (128 + SIGKILL) shows that the process died at the crash point and not from another cause.
-        await Task.WhenAny(died, life.ContinueWith(_ => Task.Delay(TimeSpan.FromSeconds(1)), TaskScheduler.Default).Unwrap());
-        var exit = died.IsCompleted ? await died : -1;
+        await Task.WhenAny(died);
+        var exit = died.IsCompletedSuccessfully ? await died : -1;
         await RestartAsync(pair, isPayer);
         output.WriteLine(string.Join('\n', await life));
         Assert.Equal(137, exit);

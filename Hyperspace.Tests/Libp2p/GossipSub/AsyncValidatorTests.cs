@@ -16,7 +16,7 @@ public class AsyncValidatorTests
     public async Task Slow_validator_does_not_block_other_topics_and_its_verdict_is_applied_later()
     {
         await using var a = await GossipPeer.StartAsync();
-        await using var b = await GossipPeer.StartAsync();
+        await using var b = await GossipPeer.StartAsync(new GossipSubOptions { ValidationTimeout = HangGuard.Never });
         var verdicts = new Dictionary<byte, TaskCompletionSource<Validation>>
         {
             [1] = new(),
@@ -103,7 +103,7 @@ public class AsyncValidatorTests
         const int Allowed = 3;
         const int Count = 20;
         await using var a = await GossipPeer.StartAsync();
-        await using var b = await GossipPeer.StartAsync(new GossipSubOptions { MaxConcurrentValidations = Allowed });
+        await using var b = await GossipPeer.StartAsync(new GossipSubOptions { MaxConcurrentValidations = Allowed, ValidationTimeout = HangGuard.Never });
         int running = 0,
             maxRunning = 0;
         using var go = new SemaphoreSlim(0);

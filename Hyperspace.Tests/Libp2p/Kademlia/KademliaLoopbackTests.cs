@@ -1,8 +1,8 @@
-using System.Diagnostics;
 using System.Text;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Kademlia;
 using Hyperspace.Tests.Libp2p.Switch;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Kademlia;
 
@@ -68,23 +68,27 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Lookups_between_two_peers_complete_quickly_including_misses()
+    public async Task Lookups_between_two_peers_complete_without_a_timer_including_misses()
     {
-        await ChainAsync(2);
-        var watch = Stopwatch.StartNew();
-        Assert.Null(await GetAsync(_peers[0].Dht, "/t/none"));
-        Assert.Empty(await ProvidersAsync(_peers[0].Dht, DhtTestPeers.Multihash("none"), 5));
-        Assert.Null(await _peers[0].Dht.FindPeerAsync(DhtTestPeers.Number(77)));
-        Assert.Equal(1, await _peers[0].Dht.ProvideAsync(DhtTestPeers.Multihash("x")));
-        Assert.Equal([_peers[0].Switch.PeerId], (await ProvidersAsync(_peers[1].Dht, DhtTestPeers.Multihash("x"), 5)).Select(p => p.Peer));
-        Assert.True(watch.Elapsed < TimeSpan.FromSeconds(5), $"The lookups took {watch.Elapsed}.");
+        // Time stands still, so a lookup that waits for a timeout hangs.
+        await ChainAsync(2, new FakeTimeProvider());
+        await LookUpAsync().WaitAsync(HangGuard.Timeout);
+
+        async Task LookUpAsync()
+        {
+            Assert.Null(await GetAsync(_peers[0].Dht, "/t/none"));
+            Assert.Empty(await ProvidersAsync(_peers[0].Dht, DhtTestPeers.Multihash("none"), 5));
+            Assert.Null(await _peers[0].Dht.FindPeerAsync(DhtTestPeers.Number(77)));
+            Assert.Equal(1, await _peers[0].Dht.ProvideAsync(DhtTestPeers.Multihash("x")));
+            Assert.Equal([_peers[0].Switch.PeerId], (await ProvidersAsync(_peers[1].Dht, DhtTestPeers.Multihash("x"), 5)).Select(p => p.Peer));
+        }
     }
 
-    private async Task ChainAsync(int count)
+    private async Task ChainAsync(int count, TimeProvider? time = null)
     {
         for (var i = 0; i < count; i++)
         {
-            var (node, dht) = await StartAsync(KademliaMode.Server);
+            var (node, dht) = await StartAsync(KademliaMode.Server, time);
             if (i > 0)
             {
                 await node.Switch.DialAsync(_peers[i - 1].Switch.Address);
@@ -93,7 +97,7 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
         }
     }
 
-    private async Task<(TestSwitch Switch, KademliaService Dht)> StartAsync(KademliaMode mode)
+    private async Task<(TestSwitch Switch, KademliaService Dht)> StartAsync(KademliaMode mode, TimeProvider? time = null)
     {
         var node = await TestSwitch.StartAsync();
         var dht = new KademliaService(
@@ -102,7 +106,8 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
             {
                 Mode = mode,
                 Validators = new Dictionary<string, IRecordValidator> { ["t"] = new PlusValidator() },
-            }
+            },
+            time: time
         );
         _peers.Add((node, dht));
         return (node, dht);

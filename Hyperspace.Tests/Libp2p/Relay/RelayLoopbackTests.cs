@@ -1,6 +1,7 @@
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
 using Hyperspace.Tests.Libp2p.Switch;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Relay;
 
@@ -70,11 +71,14 @@ public class RelayLoopbackTests
     [Fact]
     public async Task Exceeding_the_time_limit_closes_the_circuit_at_both_ends()
     {
-        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(TimeSpan.FromSeconds(1), 0) });
+        var time = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(TimeSpan.FromSeconds(1), 0) }, time);
         await using var _ = relay;
         await using var target = await RelayPeer.StartAsync();
         await using var dialer = await RelayPeer.StartAsync();
         await dialer.Switch.DialAsync(await target.ListenAtAsync(relay.Address));
+        Assert.Equal(1, service.CircuitCount);
+        time.Advance(TimeSpan.FromSeconds(1));
         await Eventually.TrueAsync(() =>
             service.CircuitCount == 0 && dialer.Switch.GetConnections(target.PeerId).Count == 0 && target.Switch.GetConnections(dialer.PeerId).Count == 0
         );

@@ -13,10 +13,10 @@ internal static class RelayPeer
     public static Task<TestSwitch> StartAsync() => StartAsync(isRelayOnly: true);
 
     /// <summary>Starts a peer that also runs a relay service.</summary>
-    public static async Task<(TestSwitch Peer, RelayService Service)> StartRelayAsync(RelayServiceOptions? options = null)
+    public static async Task<(TestSwitch Peer, RelayService Service)> StartRelayAsync(RelayServiceOptions? options = null, TimeProvider? time = null)
     {
         var peer = await StartAsync(isRelayOnly: false);
-        return (peer, new RelayService(peer.Switch, peer.Keys, options ?? HighLimits));
+        return (peer, new RelayService(peer.Switch, peer.Keys, options ?? HighLimits, time));
     }
 
     /// <summary>Relay options with per-IP limits that are high enough for loopback, where all peers share one address.</summary>

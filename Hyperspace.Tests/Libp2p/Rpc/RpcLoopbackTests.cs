@@ -82,8 +82,13 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     [Fact]
     public async Task Expired_deadline_cancels_the_handler()
     {
-        var e = await FailureAsync("wait", default, TimeSpan.FromMilliseconds(300));
-        Assert.Equal(RpcStatus.DeadlineExceeded, e.Status);
+        // On a busy machine, a short deadline can expire before the call reaches the handler.
+        for (var deadline = TimeSpan.FromMilliseconds(300); !_started.Task.IsCompleted; deadline *= 2)
+        {
+            Assert.True(deadline < HangGuard.Timeout, "The call did not reach the handler.");
+            Assert.Equal(RpcStatus.DeadlineExceeded, (await FailureAsync("wait", default, deadline)).Status);
+        }
+
         await _cancelled.Task.WaitAsync(Deadline);
     }
 

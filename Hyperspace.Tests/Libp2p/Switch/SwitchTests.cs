@@ -4,6 +4,8 @@ using System.Text;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Switch;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Switch;
 
@@ -296,7 +298,8 @@ public class SwitchTests
     public async Task Listener_survives_malformed_idle_and_incomplete_handshakes()
     {
         await using var alice = await TestSwitch.StartAsync();
-        await using var bob = await TestSwitch.StartAsync(o => o with { UpgradeTimeout = TimeSpan.FromMilliseconds(300) });
+        var time = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        await using var bob = await TestSwitch.StartAsync(o => o with { TimeProvider = time });
         var endpoint = new IPEndPoint(IPAddress.Loopback, int.Parse(bob.Address.GetValue("tcp")!, System.Globalization.CultureInfo.InvariantCulture));
         var junk = new byte[5000];
         new Random(7).NextBytes(junk);
@@ -313,21 +316,24 @@ public class SwitchTests
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
             await socket.ConnectAsync(endpoint);
             await socket.SendAsync(opening);
-            using var timeout = new CancellationTokenSource(TestSwitch.Timeout);
-            var buffer = new byte[1024];
+            await time.AdvanceUntilAsync(UntilClosedAsync(socket), SwitchLimits.UpgradeTimeout);
+        }
+
+        Assert.Empty(bob.Switch.ConnectedPeers);
+        await alice.Switch.DialAsync(bob.Address);
+        Assert.Equal([9], await alice.EchoAsync(bob.PeerId, [9]));
+
+        static async Task UntilClosedAsync(Socket socket)
+        {
             try
             {
-                while (await socket.ReceiveAsync(buffer, timeout.Token) > 0) { }
+                while (await socket.ReceiveAsync(new byte[1024]) > 0) { }
             }
             catch (SocketException)
             {
                 // A TCP reset also counts as closed.
             }
         }
-
-        Assert.Empty(bob.Switch.ConnectedPeers);
-        await alice.Switch.DialAsync(bob.Address);
-        Assert.Equal([9], await alice.EchoAsync(bob.PeerId, [9]));
     }
 
     [Fact]

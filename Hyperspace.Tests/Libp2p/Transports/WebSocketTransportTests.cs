@@ -6,8 +6,10 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Switch;
 using Hyperspace.Libp2p.Transports;
 using Hyperspace.Tests.Libp2p.Switch;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Transports;
 
@@ -101,7 +103,8 @@ public class WebSocketTransportTests
     [Fact]
     public async Task Incomplete_HTTP_header_or_text_message_closes_the_connection()
     {
-        await using var bob = await StartAsync("/ip4/127.0.0.1/tcp/0/ws", TimeSpan.FromMilliseconds(500));
+        var time = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        await using var bob = await StartAsync("/ip4/127.0.0.1/tcp/0/ws", time);
         using var silent = new TcpClient();
         await silent.ConnectAsync(IPAddress.Loopback, Port(bob));
         await silent.GetStream().WriteAsync("GET / HTTP/1.1\r\n"u8.ToArray());
@@ -109,8 +112,11 @@ public class WebSocketTransportTests
         await text.ConnectAsync(new Uri($"ws://127.0.0.1:{Port(bob)}/"), CancellationToken.None);
         await text.SendAsync("hello"u8.ToArray(), WebSocketMessageType.Text, true, CancellationToken.None);
         using var timeout = new CancellationTokenSource(TestSwitch.Timeout);
-        await AssertClosedAsync(async () => await silent.GetStream().ReadAsync(new byte[100], timeout.Token));
         await AssertClosedAsync(async () => (await text.ReceiveAsync(new byte[100], timeout.Token)).MessageType == WebSocketMessageType.Close ? 0 : 1);
+        await time.AdvanceUntilAsync(
+            AssertClosedAsync(async () => await silent.GetStream().ReadAsync(new byte[100], timeout.Token)),
+            SwitchLimits.UpgradeTimeout
+        );
     }
 
     [Fact]
@@ -132,8 +138,8 @@ public class WebSocketTransportTests
         await serving;
     }
 
-    private static Task<TestSwitch> StartAsync(string listen, TimeSpan? upgradeTimeout = null) =>
-        TestSwitch.StartAsync(o => o with { ListenAddresses = [Multiaddr.Parse(listen)], UpgradeTimeout = upgradeTimeout ?? o.UpgradeTimeout });
+    private static Task<TestSwitch> StartAsync(string listen, TimeProvider? time = null) =>
+        TestSwitch.StartAsync(o => o with { ListenAddresses = [Multiaddr.Parse(listen)], TimeProvider = time ?? o.TimeProvider });
 
     private static int Port(TestSwitch peer) => int.Parse(peer.Address.GetValue("tcp")!, System.Globalization.CultureInfo.InvariantCulture);
 

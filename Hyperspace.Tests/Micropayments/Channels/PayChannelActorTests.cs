@@ -20,6 +20,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     private readonly LoopbackNetwork _network = new();
     private int _window = 1;
     private IRpc _payerRpc = null!;
+    private TimeSpan _inFlightTimeout = HangGuard.Never;
     private EngineFixture _payer = null!;
     private EngineFixture _payee = null!;
 
@@ -255,6 +256,8 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     [Fact]
     public async Task Caller_that_never_reports_its_voucher_does_not_block_the_next_payment()
     {
+        _inFlightTimeout = TimeSpan.FromSeconds(1);
+        await _payer.RestartAsync();
         var paid = await PayAsync("a", 100);
         await AcceptAsync(paid.Voucher, "a", 100);
         Assert.Equal(200UL, (await PayAsync("b", 100)).Voucher.CumulativeMicro);
@@ -445,7 +448,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
                 builder.WithMicropayments(
                     new PayerTimeouts
                     {
-                        InFlightTimeout = TimeSpan.FromSeconds(1),
+                        InFlightTimeout = _inFlightTimeout,
                         MinBackoff = TimeSpan.FromMilliseconds(20),
                         MaxBackoff = TimeSpan.FromMilliseconds(100),
                     }

@@ -159,7 +159,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
                     .WithMicropayments(
                         new PayerTimeouts
                         {
-                            InFlightTimeout = TimeSpan.FromSeconds(1),
+                            InFlightTimeout = HangGuard.Never,
                             MinBackoff = first,
                             MaxBackoff = last,
                         }
