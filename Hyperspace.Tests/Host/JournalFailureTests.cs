@@ -5,9 +5,16 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Tests.Host;
 
 /// <summary>Tests how a real peer behaves while its journal is temporarily unwritable.</summary>
-public class JournalFailureTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
+public sealed class JournalFailureTests : IAsyncLifetime
 {
     private static readonly Uri Nowhere = new("http://127.0.0.1:1");
+
+    // One peer per test, because a failed write leaves actors restarting after the test ends.
+    private readonly PeerProcessFixture _peer = new();
+
+    public Task InitializeAsync() => _peer.InitializeAsync();
+
+    public Task DisposeAsync() => _peer.DisposeAsync();
 
     [Fact]
     public async Task Tool_registry_recovers_from_a_failed_write_and_an_in_flight_call_completes()
@@ -15,10 +22,10 @@ public class JournalFailureTests(PeerProcessFixture peer) : IClassFixture<PeerPr
         await using var tool = await CountingTool.StartAsync();
         using var gate = tool.Close();
         var toolId = (await RegisterAsync("slow", tool.Url))["result"]!["toolId"]!.GetValue<string>();
-        var session = (await peer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["result"]![
+        var session = (await _peer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["result"]![
             "id"
         ]!.GetValue<string>();
-        var running = peer.CallAsync(
+        var running = _peer.CallAsync(
             "tool.invoke",
             new JsonObject
             {
@@ -45,10 +52,10 @@ public class JournalFailureTests(PeerProcessFixture peer) : IClassFixture<PeerPr
         await using var tool = await CountingTool.StartAsync();
         using var gate = tool.Close();
         var toolId = (await RegisterAsync("writer", tool.Url))["result"]!["toolId"]!.GetValue<string>();
-        var session = (await peer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["result"]![
+        var session = (await _peer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["result"]![
             "id"
         ]!.GetValue<string>();
-        var running = peer.CallAsync("tool.invoke", new JsonObject { ["toolId"] = toolId, ["sessionId"] = session });
+        var running = _peer.CallAsync("tool.invoke", new JsonObject { ["toolId"] = toolId, ["sessionId"] = session });
         await gate.Reached;
         Execute("CREATE TRIGGER full BEFORE INSERT ON journal BEGIN SELECT RAISE(ABORT, 'disk full'); END");
         gate.Open();
@@ -77,10 +84,11 @@ public class JournalFailureTests(PeerProcessFixture peer) : IClassFixture<PeerPr
         Assert.DoesNotContain("refused", await ListAsync());
     }
 
-    private async Task<IEnumerable<string>> ListAsync() => (await peer.CallAsync("tool.list"))["result"]!.AsArray().Select(t => t!["name"]!.GetValue<string>());
+    private async Task<IEnumerable<string>> ListAsync() =>
+        (await _peer.CallAsync("tool.list"))["result"]!.AsArray().Select(t => t!["name"]!.GetValue<string>());
 
     private Task<JsonNode> RegisterAsync(string name, Uri url) =>
-        peer.CallAsync(
+        _peer.CallAsync(
             "tool.register",
             new JsonObject
             {
@@ -96,7 +104,7 @@ public class JournalFailureTests(PeerProcessFixture peer) : IClassFixture<PeerPr
 
     private SqliteConnection Open()
     {
-        var journal = new SqliteConnection($"Data Source={Path.Combine(peer.DataDirectory, "journal.db")};Pooling=False");
+        var journal = new SqliteConnection($"Data Source={Path.Combine(_peer.DataDirectory, "journal.db")};Pooling=False");
         journal.Open();
         return journal;
     }

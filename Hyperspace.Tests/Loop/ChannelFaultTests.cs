@@ -10,8 +10,7 @@ namespace Hyperspace.Tests.Loop;
 /// Crashes each side once at each step of a channel's lifecycle, as <c>kill -9</c> would. After a restart, the session, both sides of the channel and the tool
 /// must agree without manual intervention.
 /// </summary>
-[Collection(PaidPairCollection.Name)]
-public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output)
+public class ChannelFaultTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
@@ -22,23 +21,8 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
     [MemberData(nameof(Points))]
     public async Task Session_and_channel_balances_agree_after_a_crash(string point)
     {
-        var pair = await fixture.ReadyAsync();
+        await using var pair = await PaidPair.StartAsync();
         var isPayer = point.StartsWith("payer.", StringComparison.Ordinal);
-        await pair.UntilAsync("the channels of the previous test are closed", async () =>
-        {
-            foreach (
-                var left in (await PayingAsync(pair)).Where(c =>
-                    c["phase"]!.GetValue<string>() == "open" && c["channelId"] is not null && c["vouchers"]!.GetValue<long>() > 0
-                )
-            )
-            {
-                await pair.Payer.Api.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = left["channelId"]!.GetValue<string>() });
-            }
-
-            return (await PayingAsync(pair)).Concat(await ReceivingAsync(pair.Payee)).All(c => c["phase"]!.GetValue<string>() != "closing");
-        });
-        var (before, refunds) = (await SpentAsync(pair.Payee), await PaidPair.RefundsAsync(pair.Payee, "payee"));
-        var served = pair.Tool.Served;
         var victim = isPayer ? pair.Payer : pair.Payee;
         victim.CrashAt(point);
         string? session = null;
@@ -75,14 +59,14 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
         var (spent, bySession) = (0m, 0m);
         await pair.UntilAsync("the session has spent what the payee received, excluding the two manual payments", async () =>
         {
-            spent = await SpentAsync(pair.Payee) - before;
+            spent = await SpentAsync(pair.Payee);
             bySession = session is null ? 0 : (await pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>();
             return spent - bySession is 0 or 0.002m or 0.003m or 0.005m;
         });
-        output.WriteLine($"{point}: {spent} spent, {bySession} of it by the session, the tool ran {pair.Tool.Served - served} times");
+        output.WriteLine($"{point}: {spent} spent, {bySession} of it by the session, the tool ran {pair.Tool.Served} times");
 
         // A call whose outcome was lost in the payee's crash is refunded.
-        Assert.InRange((pair.Tool.Served - served) * PaidPair.Price, 0, bySession + await PaidPair.RefundsAsync(pair.Payee, "payee") - refunds);
+        Assert.InRange(pair.Tool.Served * PaidPair.Price, 0, bySession + await PaidPair.RefundsAsync(pair.Payee, "payee"));
     }
 
     /// <summary>Runs a channel's full lifecycle and returns the error messages. Failures caused by the crash are expected.</summary>

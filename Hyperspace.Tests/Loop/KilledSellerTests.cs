@@ -6,27 +6,25 @@ namespace Hyperspace.Tests.Loop;
 /// Kills the seller's process before it responds to a paid call. After a restart, the buyer retries with the same request and voucher. One payment must yield
 /// exactly one outcome.
 /// </summary>
-[Collection(PaidPairCollection.Name)]
-public class KilledSellerTests(PaidPairFixture fixture)
+public class KilledSellerTests
 {
     [Fact]
     public async Task Undelivered_result_is_returned_after_the_seller_is_killed_and_restarted()
     {
-        var pair = await fixture.ReadyAsync();
-        var (session, served, spent) = (await pair.BeginAsync(1), pair.Tool.Served, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
+        await using var pair = await PaidPair.StartAsync();
+        var session = await pair.BeginAsync(1);
         await pair.KillPayeeBeforeResponseAsync(session, 1, "once");
         await RestartAsync(pair);
 
         var answer = await pair.RepeatAsync(session, 1, "once");
-        Assert.Equal((true, $"served {served + 1}"), (answer["ok"]!.GetValue<bool>(), answer["content"]!.GetValue<string>()));
+        Assert.Equal((true, "served 1"), (answer["ok"]!.GetValue<bool>(), answer["content"]!.GetValue<string>()));
         Assert.Equal(PaidPair.Price, answer["cost"]!.GetValue<decimal>());
-        Assert.Equal(served + 1, pair.Tool.Served);
+        Assert.Equal(1, pair.Tool.Served);
         await pair.UntilAsync("both sides have recorded exactly one payment", async () =>
-            await BudgetAsync(pair, session) == (PaidPair.Price, 0m) && (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent == spent + PaidPair.Price
+            await BudgetAsync(pair, session) == (PaidPair.Price, 0m) && (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent == PaidPair.Price
         );
     }
 
-    /// <summary>Uses a dedicated pair so that the price change does not affect other tests.</summary>
     [ThoroughFact]
     public async Task Paid_result_is_returned_after_the_tool_becomes_free()
     {
@@ -45,11 +43,8 @@ public class KilledSellerTests(PaidPairFixture fixture)
     [Fact]
     public async Task Call_interrupted_by_a_seller_crash_is_refunded_and_the_retry_reports_the_refund()
     {
-        var pair = await fixture.ReadyAsync();
+        await using var pair = await PaidPair.StartAsync();
         var session = await pair.BeginAsync(1);
-
-        // The amount spent alone is not stable, because calls from other tests may be refunded concurrently.
-        var (paid, refunded) = (await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent"), await PaidPair.RefundsAsync(pair.Payee, "payee"));
         using var gate = pair.Tool.Close();
         var first = pair.InvokeAsync(session, 1, key: "once");
         await gate.Reached;
@@ -63,8 +58,8 @@ public class KilledSellerTests(PaidPairFixture fixture)
         Assert.Equal((0m, PaidPair.Price), (answer["cost"]!.GetValue<decimal>(), answer["refunded"]!.GetValue<decimal>()));
         await pair.UntilAsync("the payment is refunded on both sides", async () =>
             await BudgetAsync(pair, session) == (0m, 0m)
-            && await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent") == paid + PaidPair.Price
-            && await PaidPair.RefundsAsync(pair.Payee, "payee") >= refunded + PaidPair.Price
+            && await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent") == PaidPair.Price
+            && await PaidPair.RefundsAsync(pair.Payee, "payee") == PaidPair.Price
         );
     }
 

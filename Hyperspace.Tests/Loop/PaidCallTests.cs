@@ -5,8 +5,7 @@ using Xunit.Abstractions;
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>Tests payments between real processes under concurrency and <c>kill -9</c>.</summary>
-[Collection(PaidPairCollection.Name)]
-public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
+public class PaidCallTests(ITestOutputHelper output)
 {
     private const int Rounds = 10;
     private const int Burst = 12;
@@ -14,11 +13,8 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
     [Fact]
     public async Task Thousand_concurrent_calls_never_spend_or_reserve_more_than_the_budget()
     {
-        var pair = await fixture.ReadyAsync();
+        await using var pair = await PaidPair.StartAsync();
         var session = await pair.BeginAsync(100 * PaidPair.Price);
-
-        // Include refunds, because a call from the previous test may be refunded concurrently.
-        var (served, paid) = (pair.Tool.Served, await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent"));
         using var done = new CancellationTokenSource();
         var watching = WatchBudgetAsync(pair, session, done.Token);
 
@@ -43,17 +39,17 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
         var outcomes = results.GroupBy(r => r).ToDictionary(g => g.Key, g => g.Count());
         output.WriteLine($"{string.Join(", ", outcomes.Select(o => $"{o.Value} {o.Key}"))}; the budget was polled {polls} times");
         Assert.Equal(new Dictionary<string, int> { ["ok"] = 100, ["BUDGET_EXCEEDED"] = 900 }, outcomes);
-        Assert.Equal(served + 100, pair.Tool.Served);
+        Assert.Equal(100, pair.Tool.Served);
         var budget = (await pair.SessionAsync(session))["budget"]!;
         Assert.Equal(100 * PaidPair.Price, budget["spent"]!.GetValue<decimal>());
         Assert.Equal(0, budget["reserved"]!.GetValue<decimal>());
-        Assert.Equal(paid + (100 * PaidPair.Price), await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent"));
+        Assert.Equal(100 * PaidPair.Price, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
     }
 
     [Fact]
     public async Task Opening_a_channel_reuses_the_one_opened_by_a_paid_call_and_tops_it_up_to_the_budget()
     {
-        var pair = await fixture.ReadyAsync();
+        await using var pair = await PaidPair.StartAsync();
         await pair.InvokeAsync(await pair.BeginAsync(1), 1);
         var before = (await pair.Payer.Api.CallAsync("micropayments.channel.list"))!
             .AsArray()
@@ -74,7 +70,7 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
     [InlineData("payee")]
     public async Task Balances_agree_after_a_kill_during_a_burst_of_paid_calls(string victim)
     {
-        var pair = await fixture.ReadyAsync();
+        await using var pair = await PaidPair.StartAsync();
         var random = new Random(victim.Length);
         var session = await pair.BeginAsync(2 * Rounds * Burst * PaidPair.Price);
         var (served, refunds) = (pair.Tool.Served, await PaidPair.RefundsAsync(pair.Payee, "payee"));

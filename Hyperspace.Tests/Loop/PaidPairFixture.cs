@@ -19,7 +19,7 @@ public sealed class PaidPairFixture : IAsyncLifetime
     public async Task DisposeAsync() => await Value.DisposeAsync();
 }
 
-/// <summary>The collection of tests that share one pair. These tests must check only their own payments and leave both peers running.</summary>
+/// <summary>The collection of tests that share one pair. A test that kills a peer or checks channel totals starts its own pair instead.</summary>
 [CollectionDefinition(Name)]
 public sealed class PaidPairCollection : ICollectionFixture<PaidPairFixture>
 {

@@ -3,8 +3,7 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>Tests that a paid call whose response was lost in a crash is not paid again when it is retried with its idempotency key.</summary>
-[Collection(PaidPairCollection.Name)]
-public class RepeatedPaymentTests(PaidPairFixture fixture)
+public class RepeatedPaymentTests
 {
     /// <summary>The points at which the buyer is killed. Null kills the buyer while the tool runs.</summary>
     public static TheoryData<string?> Points => [.. Thorough.Of<string?[]>([null, "payer.voucher-issued", "payer.reporting", "payer.resolved"], [null])];
@@ -13,8 +12,8 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
     [MemberData(nameof(Points))]
     public async Task Retry_after_a_buyer_crash_returns_the_result_with_one_payment_and_one_run(string? point)
     {
-        var pair = await fixture.ReadyAsync();
-        var (session, served, spent) = (await pair.BeginAsync(1), pair.Tool.Served, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
+        await using var pair = await PaidPair.StartAsync();
+        var session = await pair.BeginAsync(1);
         if (point is not null)
         {
             pair.Payer.CrashAt(point);
@@ -37,23 +36,23 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
 
         JsonNode? answer = null;
         await pair.UntilAsync("the retried call returns a response", async () => (answer = await pair.InvokeAsync(session, 1, key: "once")) is not null);
-        Assert.Equal((true, $"served {served + 1}"), (answer!["ok"]!.GetValue<bool>(), answer["content"]!.GetValue<string>()));
+        Assert.Equal((true, "served 1"), (answer!["ok"]!.GetValue<bool>(), answer["content"]!.GetValue<string>()));
         Assert.Equal(PaidPair.Price, answer["cost"]!.GetValue<decimal>());
-        Assert.Equal(served + 1, pair.Tool.Served);
-        Assert.Equal(spent + PaidPair.Price, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
+        Assert.Equal(1, pair.Tool.Served);
+        Assert.Equal(PaidPair.Price, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
 
         // The trace step left by the crash is corrected. An unpaid step for the first attempt may precede it.
         var view = await pair.SessionAsync(session);
         Assert.Equal((PaidPair.Price, 0m), (view["budget"]!["spent"]!.GetValue<decimal>(), view["budget"]!["reserved"]!.GetValue<decimal>()));
         var step = Assert.Single(view["trace"]!.AsArray(), s => s!["cost"]!.GetValue<decimal>() > 0)!;
-        Assert.Equal((true, $"served {served + 1}"), (step["ok"]!.GetValue<bool>(), step["output"]!.GetValue<string>()));
+        Assert.Equal((true, "served 1"), (step["ok"]!.GetValue<bool>(), step["output"]!.GetValue<string>()));
     }
 
     [ThoroughFact]
     public async Task Retry_after_both_peers_restart_returns_the_cached_result_or_a_refund_and_never_pays_twice()
     {
-        var pair = await fixture.ReadyAsync();
-        var (session, served) = (await pair.BeginAsync(1), pair.Tool.Served);
+        await using var pair = await PaidPair.StartAsync();
+        var session = await pair.BeginAsync(1);
         var known = (await pair.InvokeAsync(session, 1, key: "known"))!["content"]!.GetValue<string>();
         using var gate = pair.Tool.Close();
         var call = pair.InvokeAsync(session, 2, key: "lost");
@@ -70,7 +69,7 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
         JsonNode? lost = null;
         await pair.UntilAsync("the interrupted call returns a response", async () => (lost = await pair.InvokeAsync(session, 2, key: "lost")) is not null);
         Assert.Equal((false, PaidPair.Price), (lost!["ok"]!.GetValue<bool>(), lost["refunded"]!.GetValue<decimal>()));
-        Assert.InRange(pair.Tool.Served, served + 1, served + 2);
+        Assert.InRange(pair.Tool.Served, 1, 2);
 
         // The provider lost the run when it restarted, so it refunds the call.
         await pair.UntilAsync("only the call that was served is paid", async () =>
@@ -81,9 +80,8 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
     [ThoroughFact]
     public async Task Call_that_fails_after_a_buyer_crash_is_refunded_without_reading_the_session()
     {
-        var pair = await fixture.ReadyAsync();
-        var (session, refunds) = (await pair.BeginAsync(1), await PaidPair.RefundsAsync(pair.Payee, "payee"));
-        var payerRefunds = await PaidPair.RefundsAsync(pair.Payer, "payer");
+        await using var pair = await PaidPair.StartAsync();
+        var session = await pair.BeginAsync(1);
         using var gate = pair.Tool.Close();
         var call = pair.InvokeAsync(session, 1, fail: "status");
         await gate.Reached;
@@ -92,10 +90,8 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
         await RestartPayerAsync(pair);
         gate.Open();
 
-        await pair.UntilAsync("the provider has refunded the call", async () => await PaidPair.RefundsAsync(pair.Payee, "payee") == refunds + PaidPair.Price);
-        await pair.UntilAsync("the buyer has recorded the refund", async () =>
-            await PaidPair.RefundsAsync(pair.Payer, "payer") >= payerRefunds + PaidPair.Price
-        );
+        await pair.UntilAsync("the provider has refunded the call", async () => await PaidPair.RefundsAsync(pair.Payee, "payee") == PaidPair.Price);
+        await pair.UntilAsync("the buyer has recorded the refund", async () => await PaidPair.RefundsAsync(pair.Payer, "payer") == PaidPair.Price);
     }
 
     private static async Task RestartPayerAsync(PaidPair pair)

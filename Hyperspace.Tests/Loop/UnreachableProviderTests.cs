@@ -3,14 +3,13 @@ using Hyperspace.Tests.CommandLine;
 
 namespace Hyperspace.Tests.Loop;
 
-[Collection(PaidPairCollection.Name)]
-public class UnreachableProviderTests(PaidPairFixture fixture)
+public class UnreachableProviderTests
 {
     [ThoroughFact]
     public async Task Paid_call_to_an_unreachable_provider_is_refused_and_reserves_nothing()
     {
-        var pair = await fixture.ReadyAsync();
-        var (session, before) = (await pair.BeginAsync(1), await PaidAsync(pair));
+        await using var pair = await PaidPair.StartAsync();
+        var session = await pair.BeginAsync(1);
         await pair.InvokeAsync(session, 1);
         pair.Payee.Kill();
         await pair.UntilAsync("the payer has detected the disconnect", async () => (await pair.Payer.Api.CallAsync("node.peers"))!.AsArray().Count == 0);
@@ -40,9 +39,6 @@ public class UnreachableProviderTests(PaidPairFixture fixture)
         });
         Assert.Equal(0, (await Cli.RunAsync(null, pay)).ExitCode);
         await pair.InvokeAsync(session, 5);
-        Assert.Equal(before + (2 * PaidPair.Price) + (hasArrived ? 0.002m : 0.001m), await PaidAsync(pair));
+        Assert.Equal((2 * PaidPair.Price) + (hasArrived ? 0.002m : 0.001m), await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent"));
     }
-
-    // Includes refunds, because failed calls from the previous test may be refunded concurrently.
-    private static Task<decimal> PaidAsync(PaidPair pair) => PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent");
 }
