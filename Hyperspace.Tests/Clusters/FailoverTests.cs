@@ -35,7 +35,7 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
 
         var keys = Path.Combine(Path.GetDirectoryName(pair.PayeeData)!, "keys");
         await SucceedsAsync("cluster", "export", keys, "--data", pair.PayeeData);
-        Assert.True(OperatingSystem.IsWindows() || File.GetUnixFileMode(keys) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
+        UnixFiles.AssertOwnerOnly(keys);
         var standing = new List<Task<ChildPeer>>();
         for (var i = 1; i <= 2; i++)
         {

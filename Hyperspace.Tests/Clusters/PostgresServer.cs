@@ -8,11 +8,12 @@ public sealed class PostgresServer : LocalPostgres, IAsyncLifetime
     private bool _isAvailable;
 
     /// <summary>Starts the server and waits until it is ready.</summary>
-    public async Task InitializeAsync() => _isAvailable = Thorough.IsEnabled && await TryBeginAsync();
+    public async Task InitializeAsync() => _isAvailable = Thorough.IsEnabled && !OperatingSystem.IsWindows() && await TryBeginAsync();
 
     /// <summary>Creates an empty database, or skips the test if PostgreSQL is not available.</summary>
     public Task<string> CreateAsync()
     {
+        Skip.If(OperatingSystem.IsWindows(), "The PostgreSQL tests control processes with Unix signals.");
         Skip.If(!_isAvailable, Missing);
         return CreateDatabaseAsync();
     }

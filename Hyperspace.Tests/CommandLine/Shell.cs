@@ -10,6 +10,7 @@ internal static class Shell
     /// <param name="environment">The environment variables. <c>PATH</c> defaults to the system directories.</param>
     public static async Task<CliResult> RunAsync(string script, IReadOnlyDictionary<string, string> environment)
     {
+        Skip.If(OperatingSystem.IsWindows(), "Windows does not have /bin/sh.");
         var start = new ProcessStartInfo("/bin/sh", ["-c", script])
         {
             RedirectStandardOutput = true,

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Client;
@@ -20,6 +21,7 @@ public sealed class StartAndStopTests : IDisposable
     [ThoroughFact]
     public async Task Sigterm_right_after_startup_exits_cleanly_and_removes_the_url_file()
     {
+        Skip.If(OperatingSystem.IsWindows(), "Windows does not have SIGTERM.");
         using var peer = Cli.Start(null, Arguments(Data));
         var ready = JsonNode.Parse((await peer.StandardOutput.ReadLineAsync())!)!;
         Assert.Equal("ready", ready["event"]!.GetValue<string>());
@@ -32,9 +34,10 @@ public sealed class StartAndStopTests : IDisposable
         Assert.False(File.Exists(address));
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Sigterm_during_startup_exits_without_a_stack_trace()
     {
+        Skip.If(OperatingSystem.IsWindows(), "Windows does not have SIGTERM.");
         using var peer = Cli.Start(null, Arguments(Data));
         await Eventually.TrueAsync(() => File.Exists(Path.Combine(Data, "lock")), timeoutSeconds: 60);
         Terminate(peer);
@@ -43,13 +46,14 @@ public sealed class StartAndStopTests : IDisposable
         Assert.DoesNotContain("   at ", result.Errors, StringComparison.Ordinal);
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("a file", "peer")]
     [InlineData("a short token", PeerLocation.TokenFileName)]
     [InlineData("an open key", "chmod 600")]
     [InlineData("a damaged journal", "journal")]
     public async Task Unusable_data_directory_is_reported_as_an_error_that_names_the_cause(string problem, string named)
     {
+        Skip.If(OperatingSystem.IsWindows() && problem == "an open key", UnixFiles.Missing);
         switch (problem)
         {
             case "a file":
@@ -105,6 +109,7 @@ public sealed class StartAndStopTests : IDisposable
         );
 
     [ThoroughFact]
+    [UnsupportedOSPlatform("windows")]
     public async Task Background_peer_has_an_owner_only_directory_and_prints_the_stop_command()
     {
         // Simulate the URL file that a killed peer leaves behind.
@@ -119,11 +124,9 @@ public sealed class StartAndStopTests : IDisposable
         var stopped = await Cli.RunAsync(null, "stop", "--data", Data);
         Assert.Contains($"Stop it with 'hyperspace stop --data {Data}'", started.Output, StringComparison.Ordinal);
         Assert.Equal(0, stopped.ExitCode);
-        if (!OperatingSystem.IsWindows())
-        {
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(Data));
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Path.Combine(Data, BackgroundFiles.LogFileName)));
-        }
+        Skip.If(OperatingSystem.IsWindows(), UnixFiles.Missing);
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(Data));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Path.Combine(Data, BackgroundFiles.LogFileName)));
     }
 
     [ThoroughFact]

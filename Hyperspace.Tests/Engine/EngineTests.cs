@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.Versioning;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Sharding;
@@ -149,23 +150,17 @@ public class EngineTests(ITestOutputHelper output)
         );
     }
 
-    [Fact]
+    [SkippableFact]
+    [UnsupportedOSPlatform("windows")]
     public async Task New_and_existing_journal_files_are_made_owner_only()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
+        Skip.If(OperatingSystem.IsWindows(), UnixFiles.Missing);
         const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         await using var engine = await EngineFixture.StartAsync(WithCounters, options: options =>
         {
             var old = new FileInfo(Path.Combine(options.DataDirectory, "journal.db"));
             old.Create().Dispose();
-            if (!OperatingSystem.IsWindows())
-            {
-                old.UnixFileMode = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
-            }
+            old.UnixFileMode = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
             return options;
         });

@@ -21,11 +21,7 @@ public class RemotingTests
     [ThoroughFact]
     public async Task Single_process_peer_listens_only_on_its_libp2p_and_api_ports()
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            return;
-        }
-
+        Skip.IfNot(OperatingSystem.IsLinux(), "This test reads the listening ports from /proc.");
         var directory = Directory.CreateTempSubdirectory("hyperspace-ports-");
         try
         {
@@ -104,7 +100,7 @@ public class RemotingTests
         Assert.Null(CoordinatedShutdown.Get(engine.System).ShutdownReason);
     }
 
-    [Fact]
+    [SkippableFact]
     public void Certificate_is_persisted_and_owner_only()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-certificate-");
@@ -114,13 +110,7 @@ public class RemotingTests
             using var kept = ClusterCertificate.LoadOrCreate(directory.FullName, TimeProvider.System);
             Assert.Equal(made.RawData, kept.RawData);
             Assert.True(kept.HasPrivateKey);
-            if (!OperatingSystem.IsWindows())
-            {
-                Assert.Equal(
-                    UnixFileMode.UserRead | UnixFileMode.UserWrite,
-                    File.GetUnixFileMode(Path.Combine(directory.FullName, ClusterCertificate.FileName))
-                );
-            }
+            UnixFiles.AssertOwnerOnly(Path.Combine(directory.FullName, ClusterCertificate.FileName));
         }
         finally
         {

@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Process;
 
@@ -13,8 +14,10 @@ public sealed class DataDirectoryTests : IDisposable
     public void Dispose() => _parent.Delete(recursive: true);
 
     [ThoroughFact]
+    [UnsupportedOSPlatform("windows")]
     public async Task Databases_are_created_in_the_data_directory_with_owner_only_access()
     {
+        Skip.If(OperatingSystem.IsWindows(), UnixFiles.Missing);
         var directory = _parent.CreateSubdirectory("Ann's peer; Mode=ReadOnly");
         await using (await PeerProcess.StartAsync(new PeerOptions { DataDirectory = directory.FullName }, 0, default))
         {
@@ -34,13 +37,11 @@ public sealed class DataDirectoryTests : IDisposable
                 () => Task.FromResult(string.Join(' ', directory.EnumerateFiles("*.db").Select(file => file.Name).Order(StringComparer.Ordinal))),
                 names => names == string.Join(' ', databases)
             );
-            if (!OperatingSystem.IsWindows())
-            {
-                // SQLite can delete its journal files at any time, and a deleted file has no mode.
-                Assert.All(directory.EnumerateFiles("*.db*").Where(file => (int)file.UnixFileMode != -1), file =>
-                    Assert.Equal((file.Name, UnixFileMode.UserRead | UnixFileMode.UserWrite), (file.Name, file.UnixFileMode))
-                );
-            }
+
+            // SQLite can delete its journal files at any time, and a deleted file has no mode.
+            Assert.All(directory.EnumerateFiles("*.db*").Where(file => (int)file.UnixFileMode != -1), file =>
+                Assert.Equal((file.Name, UnixFileMode.UserRead | UnixFileMode.UserWrite), (file.Name, file.UnixFileMode))
+            );
         }
 
         Assert.Equal([directory.Name], _parent.EnumerateFileSystemInfos().Select(entry => entry.Name));

@@ -21,6 +21,7 @@ public class DemoTests
             Assert.Equal(1, DemoReport.GetSuccessRate(report.After));
             Assert.Equal(report.Money.Sum(m => m.PaidOverChannels), report.Money.Sum(m => m.Received));
             Assert.NotEmpty(report.Bullets);
+            Skip.IfNot(OperatingSystem.IsLinux(), "The check for leftover processes reads /proc.");
             Assert.DoesNotContain(Process.GetProcesses(), p => CommandLineOf(p).Contains(directory.FullName, StringComparison.Ordinal));
         }
         finally
@@ -37,7 +38,7 @@ public class DemoTests
         }
         catch (IOException)
         {
-            // The process has exited, or this system has no /proc.
+            // The process has exited.
             return "";
         }
     }

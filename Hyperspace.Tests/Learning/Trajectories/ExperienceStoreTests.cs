@@ -18,7 +18,7 @@ public sealed class ExperienceStoreTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    [Fact]
+    [SkippableFact]
     public async Task Stored_run_survives_a_restart_in_files_readable_only_by_the_owner()
     {
         var run = Runs.Sealed(2, 1.0, "yamux", 1);
@@ -34,12 +34,9 @@ public sealed class ExperienceStoreTests : IDisposable
         var ids = (await again.GetIdsAsync(Runs.TaskType)).Advertised;
         Assert.Equal((1, true), (ids.Count, Has(ids, run)));
         Assert.Equal(0, (await again.GetIdsAsync("other")).Advertised.Count);
-        if (!OperatingSystem.IsWindows())
+        foreach (var file in Directory.GetFiles(_directory))
         {
-            foreach (var file in Directory.GetFiles(_directory))
-            {
-                Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
-            }
+            UnixFiles.AssertOwnerOnly(file);
         }
     }
 

@@ -7,9 +7,11 @@ namespace Hyperspace.Tests.Libp2p.Switch;
 /// <summary>Tests connection limits, trimming, dial backoff, dial races and simultaneous dials over real sockets.</summary>
 public class ConnectionLimitTests
 {
-    [Fact]
+    [SkippableFact]
     public async Task Idle_sockets_from_one_IP_do_not_block_other_IPs()
     {
+        Skip.If(OperatingSystem.IsMacOS(), "macOS does not assign 127.0.0.2 to the loopback interface.");
+
         // Loopback is not exempt from the limits here. 127.0.0.2 represents any other host.
         await using var bob = await TestSwitch.StartAsync(o =>
             o with

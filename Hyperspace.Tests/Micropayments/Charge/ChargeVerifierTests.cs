@@ -235,7 +235,7 @@ public class ChargeVerifierTests
         AssertX402Refused("invalid-challenge", _payer.X402(challenge, _time.GetUtcNow(), alter: p => p with { Url = "http://127.0.0.1:4020/pay/other" }));
     }
 
-    [Fact]
+    [SkippableFact]
     public void Challenge_key_is_persisted_with_owner_only_permissions()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-test-").FullName;
@@ -243,10 +243,7 @@ public class ChargeVerifierTests
         {
             var challenge = CreateVerifier(ChallengeKey.LoadOrCreate(directory)).CreateChallenge(Route, "").Mpp[0];
             Assert.NotNull(CreateVerifier(ChallengeKey.LoadOrCreate(directory)).VerifyMpp(_payer.Mpp(challenge), Route).Charge);
-            if (!OperatingSystem.IsWindows())
-            {
-                Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Path.Combine(directory, ChallengeKey.FileName)));
-            }
+            UnixFiles.AssertOwnerOnly(Path.Combine(directory, ChallengeKey.FileName));
         }
         finally
         {

@@ -175,17 +175,14 @@ public class LedgerProjectionTests
         Reopen("it was built from a different journal");
     }
 
-    [Fact]
+    [SkippableFact]
     public void Ledger_file_has_owner_only_permissions()
     {
         using var journal = new JournalFile();
         using var ledger = LedgerStore.Open(journal.Options, Self, out _);
         foreach (var path in Directory.GetFiles(journal.Directory, LedgerFile.FileName + "*"))
         {
-            if (!OperatingSystem.IsWindows())
-            {
-                Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
-            }
+            UnixFiles.AssertOwnerOnly(path);
         }
     }
 
