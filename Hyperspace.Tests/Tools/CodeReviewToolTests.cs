@@ -103,6 +103,8 @@ public sealed class CodeReviewToolTests : IDisposable
     [InlineData("https://github.com/my/repo.git", "https://github.com/my/repo/pull/42.diff")]
     [InlineData("gitlab.com/group/sub/repo", "https://gitlab.com/group/sub/repo/-/merge_requests/42.diff")]
     [InlineData("codeberg.org/my/repo", "https://codeberg.org/my/repo/pulls/42.diff")]
+    [InlineData("github.com/owner/owner.github.io", "https://github.com/owner/owner.github.io/pull/42.diff")]
+    [InlineData("https://www.github.com/owner/.github.git/", "https://www.github.com/owner/.github/pull/42.diff")]
     [InlineData("repo", null)]
     public void Pull_request_diff_url_depends_on_the_host(string repository, string? diff) =>
         Assert.Equal(diff, PullRequest.Create(repository, 42)?.DiffUrl.ToString());

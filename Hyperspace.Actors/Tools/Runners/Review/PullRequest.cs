@@ -25,7 +25,7 @@ internal sealed record PullRequest(Uri Repository, int Number)
             Uri.TryCreate(address, UriKind.Absolute, out var url)
             && url.Scheme is "http" or "https"
             && url.AbsolutePath.Trim('/').Contains('/', StringComparison.Ordinal)
-            ? new PullRequest(new Uri(url.GetLeftPart(UriPartial.Path).TrimEnd('/').Replace(".git", "", StringComparison.Ordinal)), number)
+            ? new PullRequest(new Uri(TrimGitSuffix(url.GetLeftPart(UriPartial.Path).TrimEnd('/'))), number)
             : null;
     }
 
@@ -37,6 +37,8 @@ internal sealed record PullRequest(Uri Repository, int Number)
             : IsGitLab ? BuildUrl($"/-/raw/refs/merge-requests/{Number}/head/{escaped}")
             : null;
     }
+
+    private static string TrimGitSuffix(string url) => url.EndsWith(".git", StringComparison.Ordinal) ? url[..^".git".Length] : url;
 
     private Uri BuildUrl(string path) => new(Repository + path);
 }
