@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Common;
+
 namespace Hyperspace.Actors.Configuration;
 
 /// <summary>The HTTP API that a model endpoint implements.</summary>
@@ -52,7 +54,7 @@ public sealed record ModelEndpoint(ModelWire Api, Uri Url, string Model, string?
     public string GetVectorSpaceName() => Model;
 
     /// <inheritdoc/>
-    public override string ToString() => $"{Model} at {Url.GetLeftPart(UriPartial.Authority)} ({Api})";
+    public override string ToString() => $"{Model} at {Url.GetOrigin()} ({Api})";
 }
 
 /// <summary>Limits on the runs that a peer stores on disk. Local runs have separate limits, so runs from other peers never evict them.</summary>

@@ -127,6 +127,10 @@ public sealed class A2aRunnerTests : IDisposable
             Assert.Contains(expectedError, refusal!.Message, StringComparison.Ordinal);
         }
 
+        var withCredentials = (await ReadAsync(address.Replace("://", "://user:hunter2@", StringComparison.Ordinal) + "/missing.json")).Refusal!;
+        Assert.Contains($"{address}/missing.json returned 404", withCredentials.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", withCredentials.Message, StringComparison.Ordinal);
+
         IResult Card(HttpRequest request, string name)
         {
             seen.Add(request.Headers.Authorization.ToString());

@@ -107,7 +107,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
         var reasons = new List<string>();
         foreach (var candidate in candidates)
         {
-            var at = candidate.GetLeftPart(UriPartial.Path);
+            var at = candidate.GetOriginAndPath();
             try
             {
                 var (json, isUntrusted, reason) = await GetAsync(candidate, headers, cancellationToken).ConfigureAwait(false);

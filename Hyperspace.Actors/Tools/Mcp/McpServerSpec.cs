@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Mcp;
@@ -34,8 +35,8 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     /// <summary>The URL of a streamable HTTP server, or null for other servers.</summary>
     public Uri? Endpoint => Uri.TryCreate(Url, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https" ? uri : null;
 
-    /// <summary>A display name that is safe for logs and errors. Omits the arguments and the URL's path and query, which may contain secrets.</summary>
-    public string Label => Command is { } command ? $"'{Path.GetFileName(command)}'" : $"{Endpoint?.GetLeftPart(UriPartial.Authority)}";
+    /// <summary>A name for logs and errors. Omits the arguments and the URL's credentials, path and query, which may contain secrets.</summary>
+    public string Label => Command is { } command ? $"'{Path.GetFileName(command)}'" : $"{Endpoint?.GetOrigin()}";
 
     /// <summary>Validates the spec. Returns a refusal, or null if the spec is valid.</summary>
     public Refusal? Validate() =>

@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Common;
+
 namespace Hyperspace.Actors.Tools.Runners.Review;
 
 /// <summary>Builds the URLs of a pull request on its repository's host.</summary>
@@ -25,7 +27,7 @@ internal sealed record PullRequest(Uri Repository, int Number)
             Uri.TryCreate(address, UriKind.Absolute, out var url)
             && url.Scheme is "http" or "https"
             && url.AbsolutePath.Trim('/').Contains('/', StringComparison.Ordinal)
-            ? new PullRequest(new Uri(TrimGitSuffix(url.GetLeftPart(UriPartial.Path).TrimEnd('/'))), number)
+            ? new PullRequest(new Uri(TrimGitSuffix(url.GetOriginAndPath().TrimEnd('/'))), number)
             : null;
     }
 
