@@ -3,10 +3,13 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using ArchUnitNET.Loader;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
+using Mono.Cecil;
+using Mono.Cecil.Cil;
 
 namespace Hyperspace.Tests;
 
@@ -142,6 +145,36 @@ public partial class ArchitectureTests
     }
 
     [Fact]
+    public void Asynchronous_replies_are_typed()
+    {
+        var untyped =
+            from project in ProjectArrows.Keys.Except(["Hyperspace.Tests", "Hyperspace.Benchmarks", "Hyperspace.Fuzz"])
+            from file in Directory.EnumerateFiles(Path.Combine(Root(), project), "*.cs", SearchOption.AllDirectories)
+            let path = Path.GetRelativePath(Root(), file).Replace('\\', '/')
+            where !path.Contains("/obj/", StringComparison.Ordinal)
+            where UntypedTask().IsMatch(File.ReadAllText(file))
+            select path;
+        Assert.Empty(untyped);
+    }
+
+    [Theory]
+    [InlineData(typeof(PeerOptions))]
+    [InlineData(typeof(PeerProcess))]
+    public void Replies_are_never_boxed(System.Type typeInAssembly)
+    {
+        // A reply that is passed as an object compiles, but matches neither its value's type nor Refusal.
+        using var module = ModuleDefinition.ReadModule(typeInAssembly.Assembly.Location);
+        var boxing =
+            from type in module.GetTypes()
+            from method in type.Methods
+            where method.HasBody
+            from instruction in method.Body.Instructions
+            where instruction.OpCode == OpCodes.Box && ((TypeReference)instruction.Operand).GetElementType().FullName == typeof(Reply<>).FullName
+            select method.FullName;
+        Assert.Empty(boxing);
+    }
+
+    [Fact]
     public void Lines_have_at_most_160_characters()
     {
         // CSharpier wraps no strings and comments. What has no space to wrap at may be longer: encoded bytes, addresses, JSON without spaces.
@@ -202,4 +235,7 @@ public partial class ArchitectureTests
 
     [GeneratedRegex(@"Json(Document|Node)\.Parse\(")]
     private static partial Regex LooseJson();
+
+    [GeneratedRegex(@"Task<object\??>")]
+    private static partial Regex UntypedTask();
 }

@@ -27,6 +27,9 @@ public readonly struct Reply<T>
     [MemberNotNullWhen(false, nameof(Value))]
     public bool IsRefused => Refusal is not null;
 
+    /// <summary>Whether <see cref="FromMessageOrRefuse"/> created the refusal because the actor's response had an unexpected type.</summary>
+    public bool IsUnexpected { get; private init; }
+
     /// <summary>Converts a result to a successful reply.</summary>
     public static implicit operator Reply<T>(T value) => new(value);
 
@@ -40,9 +43,20 @@ public readonly struct Reply<T>
         {
             Refusal refusal => refusal,
             T value => value,
-            _ => throw new InvalidOperationException($"Expected a reply of type {typeof(T).Name} or Refusal, but received {message.GetType().Name}."),
+            _ => throw new InvalidOperationException(DescribeUnexpected(message)),
         };
+
+    /// <summary>
+    /// Converts an actor's response to a reply. A response of an unexpected type becomes an INTERNAL refusal, so that the caller can still release its
+    /// reservation.
+    /// </summary>
+    public static Reply<T> FromMessageOrRefuse(object message) =>
+        message is T or Contracts.Refusal
+            ? FromMessage(message)
+            : new Reply<T>(new Refusal(ErrorCodes.Internal, DescribeUnexpected(message))) { IsUnexpected = true };
 
     /// <summary>Returns the result or the refusal, to be sent to an actor.</summary>
     public object ToMessage() => IsRefused ? Refusal : Value;
+
+    private static string DescribeUnexpected(object message) => $"Expected a reply of type {typeof(T).Name} or Refusal, but received {message.GetType().Name}.";
 }

@@ -153,7 +153,10 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     }
 
     /// <summary>Executes a decision by writing its records to the local disk, then to the replicas, and sends the reply.</summary>
-    private void PersistAndReply(MemoryDecision decision, Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, object> reply)
+    private void PersistAndReply<TReply>(
+        MemoryDecision decision,
+        Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, TReply> reply
+    )
     {
         if (decision.Refusal is { Code: ErrorCodes.NotFound } notFound)
         {
@@ -171,10 +174,10 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         PersistAsync(decision.Records, _notes.Apply(decision.Records), reply).PipeTo(Sender, Self, failure: HandleWriteFailure);
     }
 
-    private async Task<object> PersistAsync(
+    private async Task<TReply> PersistAsync<TReply>(
         IReadOnlyList<MemoryRecord> records,
         MemoryChange change,
-        Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, object> reply
+        Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, TReply> reply
     )
     {
         await _services.Store.WriteAsync(change).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Transport;
@@ -19,9 +20,10 @@ internal sealed class BoundedRequestQueue(IActorRef self, ILoggingAdapter log, i
     private readonly HashSet<QueuedRequest> _running = [];
 
     /// <summary>Starts, queues or rejects a request. The result is sent to <paramref name="replyTo"/>.</summary>
-    public void Submit(IActorRef replyTo, TimeSpan timeout, Func<CancellationToken, Task<object>> work)
+    public void Submit<T>(IActorRef replyTo, TimeSpan timeout, Func<CancellationToken, Task<Reply<T>>> work)
+        where T : class
     {
-        var request = new QueuedRequest(replyTo, work, new CancellationTokenSource(timeout));
+        var request = new QueuedRequest(replyTo, queued => RunAsync(queued, work), new CancellationTokenSource(timeout));
         if (_running.Count < maxRunning)
         {
             Start(request);
@@ -69,14 +71,15 @@ internal sealed class BoundedRequestQueue(IActorRef self, ILoggingAdapter log, i
     private void Start(QueuedRequest request)
     {
         _running.Add(request);
-        RunAsync(request).PipeTo(self);
+        request.RunAsync().PipeTo(self);
     }
 
-    private static async Task<RequestCompleted> RunAsync(QueuedRequest request)
+    private static async Task<RequestCompleted> RunAsync<T>(QueuedRequest request, Func<CancellationToken, Task<Reply<T>>> work)
+        where T : class
     {
         try
         {
-            return new RequestCompleted(request, await request.Work(request.Cancellation.Token).ConfigureAwait(false), null);
+            return new RequestCompleted(request, (await work(request.Cancellation.Token).ConfigureAwait(false)).ToMessage(), null);
         }
         catch (Exception e)
         {
@@ -101,12 +104,12 @@ internal sealed class BoundedRequestQueue(IActorRef self, ILoggingAdapter log, i
     public sealed record RequestCompleted(QueuedRequest QueuedRequest, object Reply, Exception? UnexpectedException);
 
     /// <summary>A request and the actor that is waiting for its result.</summary>
-    public sealed class QueuedRequest(IActorRef replyTo, Func<CancellationToken, Task<object>> work, CancellationTokenSource cancellation)
+    public sealed class QueuedRequest(IActorRef replyTo, Func<QueuedRequest, Task<RequestCompleted>> run, CancellationTokenSource cancellation)
     {
         public IActorRef ReplyTo { get; } = replyTo;
 
-        public Func<CancellationToken, Task<object>> Work { get; } = work;
-
         public CancellationTokenSource Cancellation { get; } = cancellation;
+
+        public Task<RequestCompleted> RunAsync() => run(this);
     }
 }

@@ -72,7 +72,7 @@ internal sealed class ConnectionActor : HandlerActor
             return;
         }
 
-        _dials.Submit(Sender, DialTimeout, async stop =>
+        _dials.Submit<Dialed>(Sender, DialTimeout, async stop =>
         {
             try
             {
@@ -93,7 +93,7 @@ internal sealed class ConnectionActor : HandlerActor
             return;
         }
 
-        _dials.Submit(Sender, DialTimeout, async stop =>
+        _dials.Submit<Closed>(Sender, DialTimeout, async stop =>
         {
             await _network.DisconnectAsync(peer).WaitAsync(stop).ConfigureAwait(false);
             return new Closed(command.PeerId);

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Transport;
@@ -40,7 +41,7 @@ internal sealed class DhtActor : HandlerActor
             )
         );
         Receive<DhtCommands.Provide>(m =>
-            Query(
+            Query<DhtProvided>(
                 m.Multihash.Length == MultihashLength,
                 $"Invalid provider key: expected a {MultihashLength}-byte SHA-256 multihash.",
                 async stop => new DhtProvided(await _routing.ProvideAsync(m.Multihash, stop).ConfigureAwait(false))
@@ -48,14 +49,14 @@ internal sealed class DhtActor : HandlerActor
         );
         Receive<DhtCommands.Unprovide>(m => _routing.Unprovide(m.Multihash));
         Receive<DhtCommands.Put>(m =>
-            Query(
+            Query<DhtStored>(
                 m.Key.Length is > 0 and <= MaxKeyBytes && m.Value.Length <= MaxValueBytes,
                 $"Invalid DHT record: expected a key of 1 to {MaxKeyBytes} bytes and a value of at most {MaxValueBytes} bytes.",
                 async stop => new DhtStored(await _routing.PutValueAsync(m.Key, m.Value, stop).ConfigureAwait(false))
             )
         );
         Receive<DhtCommands.Get>(m =>
-            Query(m.Key.Length is > 0 and <= MaxKeyBytes, $"Invalid DHT key: expected 1 to {MaxKeyBytes} bytes.", async stop => new DhtValue(
+            Query<DhtValue>(m.Key.Length is > 0 and <= MaxKeyBytes, $"Invalid DHT key: expected 1 to {MaxKeyBytes} bytes.", async stop => new DhtValue(
                 (await _routing.GetValueAsync(m.Key, stop).ConfigureAwait(false))?.ToArray()
             ))
         );
@@ -73,12 +74,12 @@ internal sealed class DhtActor : HandlerActor
     private void FindPeer(DhtCommands.FindPeer command)
     {
         var isValid = PeerId.TryParse(command.PeerId, out var peer);
-        Query(isValid, "Invalid peer id: expected a value such as 12D3KooW….", async stop =>
+        Query<DhtPeer>(isValid, "Invalid peer id: expected a value such as 12D3KooW….", async stop =>
             await _routing.FindPeerAsync(peer!, stop).ConfigureAwait(false) is { } found ? Describe(found) : new DhtPeer(command.PeerId, [])
         );
     }
 
-    private async Task<object> FindProvidersAsync(DhtCommands.FindProviders command, CancellationToken stop)
+    private async Task<Reply<DhtProviders>> FindProvidersAsync(DhtCommands.FindProviders command, CancellationToken stop)
     {
         var found = new List<DhtPeer>();
         await foreach (var provider in _routing.FindProvidersAsync(command.Multihash, command.Limit, stop).ConfigureAwait(false))
@@ -89,7 +90,8 @@ internal sealed class DhtActor : HandlerActor
         return new DhtProviders(found);
     }
 
-    private void Query(bool isValid, string errorMessage, Func<CancellationToken, Task<object>> query)
+    private void Query<T>(bool isValid, string errorMessage, Func<CancellationToken, Task<Reply<T>>> query)
+        where T : class
     {
         if (isValid)
         {

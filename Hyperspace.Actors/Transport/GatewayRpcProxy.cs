@@ -12,7 +12,7 @@ internal static class GatewayRpcProxy
 {
     /// <summary>Registers the gateway's handler that makes RPC calls on behalf of members.</summary>
     public static void Serve(PeerCluster cluster, IRpc rpc) =>
-        cluster.Inbound.HandleUnary<CallPeer>(
+        cluster.Inbound.HandleUnary<CallPeer, PeerAnswer>(
             async (call, stop) =>
                 new PeerAnswer(
                     (await rpc.CallUnaryAsync(PeerId.Parse(call.Peer), call.Method, call.Payload, call.Deadline, stop).ConfigureAwait(false)).ToArray()
@@ -25,13 +25,10 @@ internal static class GatewayRpcProxy
         var cluster = PeerCluster.For(system)!;
         return async (peer, method, payload, deadline) =>
             (
-                (PeerAnswer)
-                    (
-                        await cluster
-                            .Outbound.AskAsync(cluster.Gateway, new CallPeer(peer.ToString(), method, payload.ToArray(), deadline), default)
-                            .ConfigureAwait(false)
-                    )!
-            ).Payload;
+                await cluster
+                    .Outbound.AskAsync<PeerAnswer>(cluster.Gateway, new CallPeer(peer.ToString(), method, payload.ToArray(), deadline), default)
+                    .ConfigureAwait(false)
+            )!.Payload;
     }
 
     internal sealed record CallPeer(string Peer, string Method, byte[] Payload, TimeSpan Deadline) : IInternalMessage;

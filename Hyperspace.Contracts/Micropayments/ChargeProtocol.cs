@@ -125,7 +125,7 @@ public sealed record ChargeAccepted(PayerKey PayerKey, string PaymentId, bool Is
 /// <param name="PayerKey">The key of the payer.</param>
 /// <param name="PaymentId">The payment ID.</param>
 /// <param name="IsRefunded">Whether the charge was waived. If false, the full price is charged because too many of the payer's calls have failed.</param>
-public sealed record ChargeEnded(PayerKey PayerKey, string PaymentId, bool IsRefunded);
+public sealed record ChargeEnded(PayerKey PayerKey, string PaymentId, bool IsRefunded) : IChargeReply;
 
 /// <summary>The totals of a payer's charges.</summary>
 /// <param name="PayerKey">The key of the payer.</param>
@@ -133,7 +133,7 @@ public sealed record ChargeEnded(PayerKey PayerKey, string PaymentId, bool IsRef
 /// <param name="Unsettled">The amount accepted but not yet settled on chain.</param>
 /// <param name="Settled">The total amount settled on chain.</param>
 /// <param name="Owed">The amount that could not be settled. The payer is not served while this amount is nonzero.</param>
-public sealed record ChargeView(PayerKey PayerKey, int Payments, Amount Unsettled, Amount Settled, Amount Owed);
+public sealed record ChargeView(PayerKey PayerKey, int Payments, Amount Unsettled, Amount Settled, Amount Owed) : IChargeReply;
 
 /// <summary>Commands that charge actors send to the list of payers with unsettled charges.</summary>
 public static class ChargedPayerCommands
@@ -156,3 +156,6 @@ public sealed record ChargedPayerListed(PayerKey PayerKey);
 
 /// <summary>The payers that may have unsettled charges.</summary>
 public sealed record ChargedPayers(IReadOnlyList<PayerKey> PayerKeys);
+
+/// <summary>The reply to a command that ends a charge: <see cref="ChargeView"/> or <see cref="ChargeEnded"/>.</summary>
+public interface IChargeReply;

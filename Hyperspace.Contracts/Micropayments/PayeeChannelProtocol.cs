@@ -170,7 +170,7 @@ public enum ChannelPhase
 /// Whether nothing was charged, because the same request was already accepted or the voucher did not exceed the accepted amount.
 /// </param>
 /// <param name="WasDelivered">Whether the request was already served.</param>
-public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent, bool IsDuplicate, bool WasDelivered)
+public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent, bool IsDuplicate, bool WasDelivered) : IVoucherReply
 {
     /// <summary>
     /// Whether the request was paid before the channel last recovered from its journal. If such a request is not currently running, it may have been served
@@ -192,7 +192,7 @@ public sealed record CallRefunded(ChannelId ChannelId, string RequestId, Amount 
 /// <param name="Message">A message that describes the failure and how to resolve it.</param>
 /// <param name="Channel">The current state of the channel. Set only if the sender is the channel's payer.</param>
 /// <param name="Required">The required cumulative amount, if the voucher was insufficient.</param>
-public sealed record VoucherRefused(ChannelId ChannelId, string Code, string Message, PayeeChannelView? Channel, Amount? Required = null);
+public sealed record VoucherRefused(ChannelId ChannelId, string Code, string Message, PayeeChannelView? Channel, Amount? Required = null) : IVoucherReply;
 
 /// <summary>A snapshot of the payee's side of a channel.</summary>
 public sealed record PayeeChannelView(
@@ -205,7 +205,7 @@ public sealed record PayeeChannelView(
     long Vouchers,
     bool RequestPaid,
     Amount RequestCost
-)
+) : IPayeeChannelReply
 {
     /// <summary>The lifecycle phase of the channel.</summary>
     public ChannelPhase Phase { get; init; }
@@ -246,3 +246,9 @@ public sealed record PayeeChannelView(
 /// <param name="OnChain">Whether the escrow holds the deposit.</param>
 /// <param name="Phase">The lifecycle phase of the channel.</param>
 public sealed record HighestVoucher(ChannelId ChannelId, ChannelTerms Terms, Voucher? Voucher, ulong SettledMicro, bool OnChain, ChannelPhase Phase);
+
+/// <summary>A payee channel's reply to a command that changes it: a <see cref="PayeeChannelView"/> or an <see cref="IVoucherReply"/>.</summary>
+public interface IPayeeChannelReply;
+
+/// <summary>A payee channel's decision on a payment: <see cref="VoucherAccepted"/> or <see cref="VoucherRefused"/>.</summary>
+public interface IVoucherReply : IPayeeChannelReply;

@@ -105,7 +105,7 @@ public class ClusterMemberTests(PostgresServer server)
                 await Eventually.TrueAsync(async () => (await Task.WhenAll(sessions.Select(member.HasSessionAsync))).Count(isThere => isThere) >= 5);
             }
         );
-        await QueryDuringAsync(get => region.AskEntityAsync(get, EngineFixture.Timeout), member.LeaveAsync);
+        await QueryDuringAsync(async get => (await region.AskEntityAsync<SessionView>(get, EngineFixture.Timeout)).ToMessage(), member.LeaveAsync);
 
         async Task QueryDuringAsync(Func<SessionCommands.Get, Task<object>> ask, Func<Task> change)
         {

@@ -23,7 +23,7 @@ public sealed class InterProcessCallTests : IAsyncLifetime
     public async Task Canceled_call_completes_for_the_caller_only_after_its_handler_finishes()
     {
         var (cancelled, released) = (new TaskCompletionSource(), new TaskCompletionSource());
-        Cluster.Inbound.HandleUnary<Request>(
+        Cluster.Inbound.HandleUnary<Request, string>(
             async (_, stop) =>
             {
                 await using var told = stop.Register(cancelled.SetResult);
@@ -32,7 +32,7 @@ public sealed class InterProcessCallTests : IAsyncLifetime
             }
         );
         using var caller = new CancellationTokenSource();
-        var call = Cluster.Outbound.AskAsync(Cluster.Gateway, new Request(), caller.Token);
+        var call = Cluster.Outbound.AskAsync<string>(Cluster.Gateway, new Request(), caller.Token);
         await caller.CancelAsync();
         await cancelled.Task.WaitAsync(EngineFixture.Timeout);
         Assert.False(call.IsCompleted);
@@ -44,10 +44,10 @@ public sealed class InterProcessCallTests : IAsyncLifetime
     [Fact]
     public async Task Rpc_errors_keep_their_status_and_unexpected_exceptions_leak_no_details()
     {
-        Cluster.Inbound.HandleUnary<Request>((_, _) => throw new RpcException(RpcStatus.PermissionDenied, "No."));
+        Cluster.Inbound.HandleUnary<Request, string>((_, _) => throw new RpcException(RpcStatus.PermissionDenied, "No."));
         Assert.Equal(RpcStatus.PermissionDenied, (await FailureAsync()).Status);
 
-        Cluster.Inbound.HandleUnary<Request>((_, _) => throw new InvalidOperationException("a secret"));
+        Cluster.Inbound.HandleUnary<Request, string>((_, _) => throw new InvalidOperationException("a secret"));
         var defect = await FailureAsync();
         Assert.Equal(RpcStatus.Internal, defect.Status);
         Assert.DoesNotContain("secret", defect.Message, StringComparison.Ordinal);
@@ -72,7 +72,7 @@ public sealed class InterProcessCallTests : IAsyncLifetime
     }
 
     private Task<RpcException> FailureAsync() =>
-        Assert.ThrowsAsync<RpcException>(() => Cluster.Outbound.AskAsync(Cluster.Gateway, new Request(), default).WaitAsync(EngineFixture.Timeout));
+        Assert.ThrowsAsync<RpcException>(() => Cluster.Outbound.AskAsync<string>(Cluster.Gateway, new Request(), default).WaitAsync(EngineFixture.Timeout));
 
     private sealed record Request : IInternalMessage;
 }

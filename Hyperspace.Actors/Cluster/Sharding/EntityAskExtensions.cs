@@ -1,5 +1,7 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
 
@@ -12,20 +14,41 @@ public static class EntityAskExtensions
     /// Sends a command to a local actor or region and waits for the reply. In a cluster, an idempotent command is resent each time a member is removed. For
     /// other commands to a payer channel, the channel is pinned to its process until it replies.
     /// </summary>
-    /// <exception cref="AskTimeoutException">No reply arrived within the timeout.</exception>
-    public static Task<object> AskEntityAsync(this IActorRef actor, object command, TimeSpan timeout, CancellationToken cancellationToken = default) =>
-        (actor is ActorRefWithCell local ? PeerCluster.For(local.Underlying.System) : null) switch
+    /// <typeparam name="T">The type of a successful reply. A reply of another type is returned as an INTERNAL refusal.</typeparam>
+    /// <param name="actor">The actor or region.</param>
+    /// <param name="command">The command to send.</param>
+    /// <param name="timeout">The maximum time to wait for the reply.</param>
+    /// <param name="onTimeout">Creates the refusal to return on timeout, from the command and the timeout.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="AskTimeoutException">No reply arrived within the timeout, and <paramref name="onTimeout"/> is null.</exception>
+    public static async Task<Reply<T>> AskEntityAsync<T>(
+        this IActorRef actor,
+        object command,
+        TimeSpan timeout,
+        Func<object, TimeSpan, Refusal>? onTimeout = null,
+        CancellationToken cancellationToken = default
+    )
+        where T : class
+    {
+        var cluster = actor is ActorRefWithCell local ? PeerCluster.For(local.Underlying.System) : null;
+        try
         {
-            { } cluster when IsIdempotent(command) => AskWithRetryAsync(cluster, actor, command, timeout, cancellationToken),
-            { } cluster when command is IPayerChannelMessage paying and not MeteringCommands.Raise => AskPinnedAsync(
-                cluster,
-                actor,
-                paying,
-                timeout,
-                cancellationToken
-            ),
-            _ => actor.Ask<object>(command, timeout, cancellationToken),
-        };
+            if (cluster is not null && IsIdempotent(command))
+            {
+                return await AskWithRetryAsync<T>(cluster, actor, command, timeout, cancellationToken).ConfigureAwait(false);
+            }
+
+            using var pin =
+                cluster is not null && command is IPayerChannelMessage paying and not MeteringCommands.Raise
+                    ? await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(paying.ChannelKey.ToString(), cancellationToken).ConfigureAwait(false)
+                    : null;
+            return Reply<T>.FromMessageOrRefuse(await actor.Ask<object>(command, timeout, cancellationToken).ConfigureAwait(false));
+        }
+        catch (AskTimeoutException) when (onTimeout is not null)
+        {
+            return onTimeout(command, timeout);
+        }
+    }
 
     private static bool IsIdempotent(object command) =>
         command
@@ -40,25 +63,14 @@ public static class EntityAskExtensions
                 or PayerChannelCommands.ApplyRefund
                 or MeteringCommands.EndStream;
 
-    private static async Task<object> AskPinnedAsync(
-        PeerCluster cluster,
-        IActorRef region,
-        IPayerChannelMessage command,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    )
-    {
-        using var pin = await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(command.ChannelKey.ToString(), cancellationToken).ConfigureAwait(false);
-        return await region.Ask<object>(command, timeout, cancellationToken).ConfigureAwait(false);
-    }
-
-    private static async Task<object> AskWithRetryAsync(
+    private static async Task<Reply<T>> AskWithRetryAsync<T>(
         PeerCluster cluster,
         IActorRef region,
         object command,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
+        where T : class
     {
         var (removal, replyTo) = (cluster.NextRemoval, (IActorRef?)null);
         var reply = region.Ask<object>(CaptureReplyTo, timeout, cancellationToken);
@@ -68,7 +80,7 @@ public static class EntityAskExtensions
             region.Tell(command, replyTo);
         }
 
-        return await reply.ConfigureAwait(false);
+        return Reply<T>.FromMessageOrRefuse(await reply.ConfigureAwait(false));
 
         object CaptureReplyTo(IActorRef caller)
         {

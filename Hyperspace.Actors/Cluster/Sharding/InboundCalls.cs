@@ -28,8 +28,9 @@ internal sealed class InboundCalls(TimeProvider time)
         where TRequest : IInternalMessage => _handlers[typeof(TRequest)] = (request, stop) => handler((TRequest)request, stop);
 
     /// <summary>Registers the handler for a request type whose response has a single part. The handler returns null to send no part.</summary>
-    public void HandleUnary<TRequest>(Func<TRequest, CancellationToken, Task<object?>> handler)
+    public void HandleUnary<TRequest, TResponse>(Func<TRequest, CancellationToken, Task<TResponse?>> handler)
         where TRequest : IInternalMessage
+        where TResponse : class
     {
         Handle<TRequest>(RespondAsync);
 

@@ -79,7 +79,8 @@ internal sealed class OutboundCalls(TimeProvider time)
 
     /// <summary>Calls the gateway and returns the single response part, or null if there is none.</summary>
     /// <inheritdoc cref="CallAsync" path="/exception"/>
-    public async Task<object?> AskAsync(IActorRef gateway, IInternalMessage request, CancellationToken cancellationToken)
+    public async Task<TResponse?> AskAsync<TResponse>(IActorRef gateway, IInternalMessage request, CancellationToken cancellationToken)
+        where TResponse : class
     {
         object? response = null;
         await foreach (var part in CallAsync(gateway, "", request, cancellationToken).ConfigureAwait(false))
@@ -87,7 +88,7 @@ internal sealed class OutboundCalls(TimeProvider time)
             response = part;
         }
 
-        return response;
+        return (TResponse?)response;
     }
 
     private ValueTask<ICallEvent> NextAsync(long id, PendingCall call, CancellationToken cancellationToken) =>

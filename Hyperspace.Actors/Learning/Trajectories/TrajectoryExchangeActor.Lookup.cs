@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 
@@ -9,7 +10,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal sealed partial class TrajectoryExchangeActor
 {
-    private async Task<object> GetAsync(TrajectoryCommands.Get get, CancellationToken cancellationToken)
+    private async Task<Reply<TrajectoryFound>> GetAsync(TrajectoryCommands.Get get, CancellationToken cancellationToken)
     {
         if (!TrajectoryRules.IsTrajectoryId(get.TrajectoryId))
         {

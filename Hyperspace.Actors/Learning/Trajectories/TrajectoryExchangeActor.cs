@@ -48,7 +48,12 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         _services = services;
         _isValid = isValid;
         Receive<TrajectoryCommands.Get>(get =>
-            GetAsync(get, _stopped.Token).PipeTo(Sender, failure: e => new Refusal(ErrorCodes.JournalFailed, $"Failed to read the run: {e.Message}"))
+            GetAsync(get, _stopped.Token)
+                .PipeTo(
+                    Sender,
+                    success: reply => reply.ToMessage(),
+                    failure: e => new Refusal(ErrorCodes.JournalFailed, $"Failed to read the run: {e.Message}")
+                )
         );
         Receive<TrajectoryMessages.Ingest>(OnIngest);
         Receive<TrajectoryMessages.Defer>(OnDefer);

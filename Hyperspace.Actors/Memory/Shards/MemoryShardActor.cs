@@ -202,7 +202,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         PullNext();
     }
 
-    private static async Task<object> AwaitWriteAsync(Task write)
+    private static async Task<Akka.Done> AwaitWriteAsync(Task write)
     {
         await write.ConfigureAwait(false);
         return Akka.Done.Instance;

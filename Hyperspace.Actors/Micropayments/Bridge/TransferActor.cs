@@ -42,7 +42,13 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             }
         });
         Command<TransferCommands.Begin>(begin =>
-            CheckAsync(begin).PipeTo(Self, Sender, failure: e => new Refusal(ErrorCodes.Timeout, $"The channels did not respond: {e.Message} Try again."))
+            CheckAsync(begin)
+                .PipeTo(
+                    Self,
+                    Sender,
+                    success: reply => reply.ToMessage(),
+                    failure: e => new Refusal(ErrorCodes.Timeout, $"The channels did not respond: {e.Message} Try again.")
+                )
         );
         Command<Checked>(OnChecked);
         Command<TransferCommands.Get>(get =>
@@ -70,7 +76,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
     }
 
     /// <summary>Loads the channel to transfer and checks that the wallet can fund the new channel.</summary>
-    private async Task<object> CheckAsync(TransferCommands.Begin begin)
+    private async Task<Reply<Checked>> CheckAsync(TransferCommands.Begin begin)
     {
         var reply = await _registry.Get<ActorKeys.Channels>().Ask<object>(new GetChannelTotals(), AskTimeout);
         if (reply is not ChannelTotals totals)

@@ -47,13 +47,13 @@ internal sealed partial class ChannelListActor
 
     private void ReplyWithCredits(string counterparty) => GetCreditsAsync(_state, counterparty).PipeTo(Sender, Self, failure: ToTimeoutRefusal);
 
-    private async Task<object> GetAvailableCreditAsync(ChannelListState state, CreditCommands.GetAvailable get)
+    private async Task<AvailableCredit> GetAvailableCreditAsync(ChannelListState state, CreditCommands.GetAvailable get)
     {
         var room = state.GetNetCredit(get.PayerPeerId, get.Currency, _limitMicro, await GetAmountOwedAsync(state, get.PayerPeerId, get.Currency));
         return new AvailableCredit(room.LimitMicro, (ulong)Int128.Min(room.AvailableMicro, Amount.MaxMicroUnits));
     }
 
-    private async Task<object> GetCreditsAsync(ChannelListState state, string counterparty)
+    private async Task<PeerCredits> GetCreditsAsync(ChannelListState state, string counterparty)
     {
         var open = await QueryAllAsync<PayeeChannelView>(
             _registry.Get<ActorKeys.PayeeChannels>(),

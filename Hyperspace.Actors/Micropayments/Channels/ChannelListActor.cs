@@ -104,12 +104,13 @@ internal sealed partial class ChannelListActor : JournaledActor
     /// Queries channels in batches and returns their views. A channel that was listed but never opened replies with a refusal and is skipped.
     /// </summary>
     private static async Task<IReadOnlyList<TView>> QueryAllAsync<TView>(IActorRef region, IEnumerable<object> queries)
+        where TView : class
     {
         var views = new List<TView>();
         foreach (var batch in queries.Chunk(MaxConcurrentQueries))
         {
-            var replies = await Task.WhenAll(batch.Select(query => region.AskEntityAsync(query, ChannelLimits.AskTimeout)));
-            views.AddRange(replies.OfType<TView>());
+            var replies = await Task.WhenAll(batch.Select(query => region.AskEntityAsync<TView>(query, ChannelLimits.AskTimeout)));
+            views.AddRange(replies.Select(reply => reply.Value).OfType<TView>());
         }
 
         return views;

@@ -33,8 +33,9 @@ internal sealed partial class ChannelRpc
             await AddChannelsAsync(reply, channelsQuery, caller, currency, cancellationToken).ConfigureAwait(false);
         }
 
-        reply.Credit = await AskAsync(channels, new CreditCommands.GetAvailable(caller.Value, currency), cancellationToken).ConfigureAwait(false)
-            is AvailableCredit room
+        reply.Credit = await AskAsync<AvailableCredit>(channels, new CreditCommands.GetAvailable(caller.Value, currency), cancellationToken)
+            .ConfigureAwait(false)
+            is { Value: { } room }
             ? new PeerCredit { LimitMicro = room.LimitMicro, RoomMicro = room.AvailableMicro }
             : throw ChannelListUnavailable();
         return reply;
@@ -54,7 +55,7 @@ internal sealed partial class ChannelRpc
     {
         foreach (var request in channelsQuery.Requests.Take(ChannelLimits.MaxRequestsQueried))
         {
-            if (await FindStatusAsync(request, caller, cancellationToken).ConfigureAwait(false) is not ChannelStanding standing)
+            if (await FindStatusAsync(request, caller, cancellationToken).ConfigureAwait(false) is not { Value: { } standing })
             {
                 // The payer queries the remaining requests individually and receives the refusal then.
                 break;
@@ -64,8 +65,8 @@ internal sealed partial class ChannelRpc
         }
 
         if (
-            await AskAsync(channels, new ChannelListCommands.GetByPayer(caller.Value, currency), cancellationToken).ConfigureAwait(false)
-            is not ChannelsOfPayer payerChannels
+            await AskAsync<ChannelsOfPayer>(channels, new ChannelListCommands.GetByPayer(caller.Value, currency), cancellationToken).ConfigureAwait(false)
+            is not { Value: { } payerChannels }
         )
         {
             throw ChannelListUnavailable();
@@ -74,7 +75,7 @@ internal sealed partial class ChannelRpc
         var closed = channelsQuery.Closed.Where(id => id.Length == ChannelIds.Size).Select(id => ChannelIds.ToId(id.Span)).ToHashSet();
         foreach (var id in payerChannels.ChannelIds.Where(id => !closed.Contains(id)).Take(ChannelLimits.MaxChannelsReported))
         {
-            if (await AskAsync(new PayeeChannelCommands.Get(id, null), cancellationToken).ConfigureAwait(false) is PayeeChannelView view)
+            if (await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(id, null), cancellationToken).ConfigureAwait(false) is { Value: { } view })
             {
                 reply.Channels.Add(await GetProvenChannelAsync(view, cancellationToken).ConfigureAwait(false));
             }
@@ -85,7 +86,9 @@ internal sealed partial class ChannelRpc
     private async Task<ProvenChannel> GetProvenChannelAsync(PayeeChannelView view, CancellationToken cancellationToken)
     {
         var standing = ToStanding(view);
-        var highest = await AskAsync(new PayeeChannelCommands.GetHighestVoucher(view.ChannelId), cancellationToken).ConfigureAwait(false) as HighestVoucher;
+        var highest = (
+            await AskAsync<HighestVoucher>(new PayeeChannelCommands.GetHighestVoucher(view.ChannelId), cancellationToken).ConfigureAwait(false)
+        ).Value;
         standing.Highest = highest?.Voucher;
         return new ProvenChannel { Terms = highest?.Terms, Standing = standing };
     }

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Google.Protobuf;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -88,11 +89,11 @@ internal sealed partial class ChannelRpc(
         }
 
         var id = ChannelIds.ToId(ChannelIds.Compute(request.Terms));
-        return await AskAsync(new PayeeChannelCommands.Open(id, caller, request.Terms, request.Binding, request.Funded), cancellationToken)
+        return await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Open(id, caller, request.Terms, request.Binding, request.Funded), cancellationToken)
             .ConfigureAwait(false) switch
         {
-            PayeeChannelView view => new OpenChannelReply { Standing = ToStanding(view) },
-            Refusal { Code: ErrorCodes.ChannelRefused } refusal => new OpenChannelReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message },
+            { Value: { } view } => new OpenChannelReply { Standing = ToStanding(view) },
+            { Refusal: { Code: ErrorCodes.ChannelRefused } refusal } => new OpenChannelReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message },
             var other => throw Unexpected(other),
         };
     }
@@ -100,21 +101,21 @@ internal sealed partial class ChannelRpc(
     private async Task<ChannelStanding> StatusAsync(ChannelQuery query, PayerId caller, CancellationToken cancellationToken)
     {
         var result = await FindStatusAsync(query, caller, cancellationToken).ConfigureAwait(false);
-        return result as ChannelStanding ?? throw Unexpected(result);
+        return result.Value ?? throw Unexpected(result);
     }
 
-    /// <summary>Returns the channel's <see cref="ChannelStanding"/>, or the channel actor's reply if the query failed.</summary>
-    private async Task<object> FindStatusAsync(ChannelQuery query, PayerId caller, CancellationToken cancellationToken)
+    /// <summary>Returns the channel's <see cref="ChannelStanding"/>, or the channel actor's refusal if the query failed.</summary>
+    private async Task<Reply<ChannelStanding>> FindStatusAsync(ChannelQuery query, PayerId caller, CancellationToken cancellationToken)
     {
         var id = ParseChannelId(query.ChannelId);
         object message = query.RequestId.Length > 0 ? new PayeeChannelCommands.Resolve(id, caller, query.RequestId) : new PayeeChannelCommands.Get(id, null);
-        return await AskAsync(message, cancellationToken).ConfigureAwait(false) switch
+        return await AskAsync<PayeeChannelView>(message, cancellationToken).ConfigureAwait(false) switch
         {
-            PayeeChannelView { RequestLost: true } view when refunds && view.PayerPeerId == caller => await RefundLostCallAsync(view, query, cancellationToken)
+            { Value: { RequestLost: true } view } when refunds && view.PayerPeerId == caller => await RefundLostCallAsync(view, query, cancellationToken)
                 .ConfigureAwait(false),
-            PayeeChannelView view when view.PayerPeerId == caller => (await GetProvenChannelAsync(view, cancellationToken).ConfigureAwait(false)).Standing,
-            PayeeChannelView or Refusal { Code: ErrorCodes.ChannelNotFound } => new ChannelStanding { ChannelId = query.ChannelId },
-            var other => other,
+            { Value: { } view } when view.PayerPeerId == caller => (await GetProvenChannelAsync(view, cancellationToken).ConfigureAwait(false)).Standing,
+            { IsRefused: false } or { Refusal.Code: ErrorCodes.ChannelNotFound } => new ChannelStanding { ChannelId = query.ChannelId },
+            var other => other.Refusal!,
         };
     }
 
@@ -125,12 +126,14 @@ internal sealed partial class ChannelRpc(
     {
         var now = new HybridTime((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), 0);
         var record = CallRefunds.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, view.RequestCost, receipt: null, now);
-        await AskAsync(
+        await AskAsync<CallRefunded>(
                 new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, view.RequestCost, record.Bytes.ToArray()),
                 CancellationToken.None
             )
             .ConfigureAwait(false);
-        return await AskAsync(new PayeeChannelCommands.Get(view.ChannelId, query.RequestId), cancellationToken).ConfigureAwait(false) is PayeeChannelView after
+        return
+            await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(view.ChannelId, query.RequestId), cancellationToken).ConfigureAwait(false)
+                is { Value: { } after }
             ? ToStanding(after)
             : ToStanding(view);
     }
@@ -148,7 +151,7 @@ internal sealed partial class ChannelRpc(
         {
             return Reply(
                 payment,
-                await AskAsync(new PayeeChannelCommands.AddToBalance(id, caller, payment.Voucher), CancellationToken.None).ConfigureAwait(false)
+                await AskAsync<IVoucherReply>(new PayeeChannelCommands.AddToBalance(id, caller, payment.Voucher), CancellationToken.None).ConfigureAwait(false)
             );
         }
 
@@ -157,7 +160,7 @@ internal sealed partial class ChannelRpc(
             throw new RpcException(RpcStatus.InvalidArgument, "The payment for a request must be greater than zero.");
         }
 
-        var currency = await AskAsync(new PayeeChannelCommands.Get(id, null), cancellationToken).ConfigureAwait(false) is PayeeChannelView view
+        var currency = await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(id, null), cancellationToken).ConfigureAwait(false) is { Value: { } view }
             ? view.Deposit.Currency
             : Currency.Usdc;
         var accept = new PayeeChannelCommands.Accept(
@@ -168,19 +171,22 @@ internal sealed partial class ChannelRpc(
             new Amount(payment.AmountMicro, currency),
             payment.Memo.Length > 0 ? payment.Memo : null
         );
-        return Reply(payment, await AskAsync(accept, CancellationToken.None).ConfigureAwait(false));
+        return Reply(payment, await AskAsync<IVoucherReply>(accept, CancellationToken.None).ConfigureAwait(false));
     }
 
     private async Task<IMessage> TopUpAsync(TopUpChannel request, PayerId caller, CancellationToken cancellationToken) =>
         Reply(
-            await AskAsync(new PayeeChannelCommands.TopUp(ParseChannelId(request.ChannelId), caller, request.DepositMicro), cancellationToken)
+            await AskAsync<IPayeeChannelReply>(
+                    new PayeeChannelCommands.TopUp(ParseChannelId(request.ChannelId), caller, request.DepositMicro),
+                    cancellationToken
+                )
                 .ConfigureAwait(false)
         );
 
     private async Task<IMessage> CloseAsync(CloseChannel request, PayerId caller, CancellationToken cancellationToken) =>
         request.Voucher is { } final
             ? Reply(
-                await AskAsync(
+                await AskAsync<IPayeeChannelReply>(
                         new PayeeChannelCommands.Close(ParseChannelId(final.ChannelId), caller, final)
                         {
                             CallRefundsMicro = request.HasCallRefundsMicro ? request.CallRefundsMicro : null,
@@ -191,8 +197,8 @@ internal sealed partial class ChannelRpc(
             )
             : throw new RpcException(RpcStatus.InvalidArgument, "channel.close requires a final voucher for the amount spent.");
 
-    private static VoucherPaymentReply Reply(VoucherPayment payment, object result) =>
-        result switch
+    private static VoucherPaymentReply Reply(VoucherPayment payment, Reply<IVoucherReply> result) =>
+        result.Value switch
         {
             VoucherAccepted accepted => new VoucherPaymentReply
             {
@@ -214,8 +220,8 @@ internal sealed partial class ChannelRpc(
             _ => throw Unexpected(result),
         };
 
-    private static ChannelReply Reply(object result) =>
-        result switch
+    private static ChannelReply Reply(Reply<IPayeeChannelReply> result) =>
+        result.Value switch
         {
             PayeeChannelView view => new ChannelReply { Standing = ToStanding(view) },
             VoucherRefused refused => new ChannelReply
@@ -224,7 +230,7 @@ internal sealed partial class ChannelRpc(
                 RefusedMessage = refused.Message,
                 Standing = refused.Channel is { } standing ? ToStanding(standing) : null,
             },
-            Refusal { Code: ErrorCodes.ChannelRefused or ErrorCodes.ChannelNotFound or ErrorCodes.InvalidAmount } refusal => new ChannelReply
+            _ when result.Refusal is { Code: ErrorCodes.ChannelRefused or ErrorCodes.ChannelNotFound or ErrorCodes.InvalidAmount } refusal => new ChannelReply
             {
                 RefusedCode = refusal.Code,
                 RefusedMessage = refusal.Message,
@@ -232,25 +238,31 @@ internal sealed partial class ChannelRpc(
             _ => throw Unexpected(result),
         };
 
-    private Task<object> AskAsync(object message, CancellationToken cancellationToken) => AskAsync(payeeChannels, message, cancellationToken);
+    private Task<Reply<T>> AskAsync<T>(object message, CancellationToken cancellationToken)
+        where T : class => AskAsync<T>(payeeChannels, message, cancellationToken);
 
-    private static Task<object> AskAsync(IActorRef actor, object message, CancellationToken cancellationToken) =>
-        actor.AskEntityAsync(message, ChannelLimits.AskTimeout, cancellationToken);
+    private static Task<Reply<T>> AskAsync<T>(IActorRef actor, object message, CancellationToken cancellationToken)
+        where T : class => actor.AskEntityAsync<T>(message, ChannelLimits.AskTimeout, cancellationToken: cancellationToken);
 
     private static ChannelId ParseChannelId(ByteString channelId) =>
         channelId.Length == ChannelIds.Size
             ? ChannelIds.ToId(channelId.Span)
             : throw new RpcException(RpcStatus.InvalidArgument, "Invalid channel ID: expected 32 bytes.");
 
-    private static Exception Unexpected(object result) =>
-        result switch
-        {
-            Refusal { Code: ErrorCodes.RateLimited } refusal => new RpcException(RpcStatus.ResourceExhausted, refusal.Message),
-            Refusal { Code: ErrorCodes.InvalidParams } refusal => new RpcException(RpcStatus.InvalidArgument, refusal.Message),
-            Refusal { Code: ErrorCodes.PeerUnreachable or ErrorCodes.Timeout } refusal => new RpcException(RpcStatus.Unavailable, refusal.Message),
-            Refusal refusal => new RpcException(RpcStatus.Internal, refusal.Message),
-            _ => new InvalidOperationException($"Unexpected reply from the payee channel: {result.GetType().Name}."),
-        };
+    private static Exception Unexpected<T>(Reply<T> result)
+        where T : class =>
+        result is { Refusal: { } refusal, IsUnexpected: false }
+            ? new RpcException(
+                refusal.Code switch
+                {
+                    ErrorCodes.RateLimited => RpcStatus.ResourceExhausted,
+                    ErrorCodes.InvalidParams => RpcStatus.InvalidArgument,
+                    ErrorCodes.PeerUnreachable or ErrorCodes.Timeout => RpcStatus.Unavailable,
+                    _ => RpcStatus.Internal,
+                },
+                refusal.Message
+            )
+            : new InvalidOperationException($"Unexpected reply from the payee channel: {result.Refusal?.Message ?? result.Value!.GetType().Name}");
 
     private static T Parse<T>(MessageParser<T> parser, RpcCall call)
         where T : IMessage<T>

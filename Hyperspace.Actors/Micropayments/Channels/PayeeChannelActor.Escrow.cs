@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
@@ -66,10 +67,10 @@ internal sealed partial class PayeeChannelActor
             return;
         }
 
-        ReadEscrowAsync(chain, terms, command).PipeTo(Self, Sender);
+        ReadEscrowAsync(chain, terms, command).PipeTo(Self, Sender, success: reply => reply.ToMessage());
     }
 
-    private async Task<object> ReadEscrowAsync(IChainReader chain, ChannelTerms terms, object command)
+    private async Task<Reply<EscrowRead>> ReadEscrowAsync(IChainReader chain, ChannelTerms terms, object command)
     {
         try
         {
@@ -147,10 +148,10 @@ internal sealed partial class PayeeChannelActor
                 }
         );
         AdmitAsync(new ChannelListCommands.AdmitPayee(State.ChannelId, payer.Value, new Amount(creditMicro, currency)), new Admitted(command, escrow))
-            .PipeTo(Self, Sender);
+            .PipeTo(Self, Sender, success: reply => reply.ToMessage());
     }
 
-    private async Task<object> AdmitAsync(object admit, Admitted admitted)
+    private async Task<Reply<Admitted>> AdmitAsync(object admit, Admitted admitted)
     {
         try
         {
@@ -182,7 +183,7 @@ internal sealed partial class PayeeChannelActor
         }
     }
 
-    private async Task<object> CloseAsync(ChannelTerms terms, PayeeChannelState state) =>
+    private async Task<CloseTransactionEnded> CloseAsync(ChannelTerms terms, PayeeChannelState state) =>
         new CloseTransactionEnded(
             await _payee
                 .Escrow.CloseAsync(ChannelIds.ToBytes(state.ChannelId), terms, state.FinalMicro, state.FinalSignature.Memory, state.ClosingAttempts)

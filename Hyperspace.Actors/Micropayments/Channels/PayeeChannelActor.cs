@@ -202,7 +202,8 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         }
         else
         {
-            AdmitAsync(new ChannelListCommands.AdmitRefund(refund.PayerId.Value), new Admitted(refund, null)).PipeTo(Self, Sender);
+            AdmitAsync(new ChannelListCommands.AdmitRefund(refund.PayerId.Value), new Admitted(refund, null))
+                .PipeTo(Self, Sender, success: reply => reply.ToMessage());
         }
     }
 

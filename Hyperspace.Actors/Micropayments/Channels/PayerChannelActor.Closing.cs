@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
@@ -48,11 +49,11 @@ internal sealed partial class PayerChannelActor
             send.SessionId is null ? SendAsync(self, pay, pay)
             : State.FindVoucher(send.RequestId) is { } known
                 ? known.PriceMicro == send.Amount.MicroUnits ? SendAsync(self, pay, new PayerChannelCommands.GetVoucher(send.ChannelKey, send.RequestId))
-                    : Task.FromResult<object>(PayerChannelState.PriceMismatch(send.RequestId))
+                    : Task.FromResult<Reply<PaymentStatus>>(PayerChannelState.PriceMismatch(send.RequestId))
             : new SessionPayment(send, _registry, _payer.Time, PayAsync).RunAsync();
-        sending.PipeTo(Sender, Self);
+        sending.PipeTo(Sender, Self, success: reply => reply.ToMessage());
 
-        Task<object> PayAsync(string requestId)
+        Task<Reply<PaymentStatus>> PayAsync(string requestId)
         {
             var paymentTerms = pay with { RequestId = requestId };
             return SendAsync(self, paymentTerms, paymentTerms);
@@ -65,7 +66,7 @@ internal sealed partial class PayerChannelActor
     /// <param name="self">A reference to this actor.</param>
     /// <param name="pay">The payment to send.</param>
     /// <param name="sign">The command that produces the payment's voucher.</param>
-    private async Task<object> SendAsync(IActorRef self, PayerChannelCommands.Pay pay, IPayerChannelMessage sign)
+    private async Task<Reply<PaymentStatus>> SendAsync(IActorRef self, PayerChannelCommands.Pay pay, IPayerChannelMessage sign)
     {
         try
         {
@@ -98,7 +99,7 @@ internal sealed partial class PayerChannelActor
                     reply.RefusedCode,
                     $"The payee rejected the payment: {Truncate(reply.RefusedMessage)}"
                 ),
-                PaymentStatus => status,
+                PaymentStatus known => known,
                 _ => Pending,
             };
         }

@@ -43,7 +43,7 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    private async Task<object> GetCreditAsync(PayerChannelCommands.Pay pay) =>
+    private async Task<IOpeningResult> GetCreditAsync(PayerChannelCommands.Pay pay) =>
         await _payer.Payees.GetTermsAsync(State.Payee, pay.Terms.Currency, pay.Terms.ChainId).ConfigureAwait(false) switch
         {
             ({ } reply, _) => new CreditReceived(reply.Credit),
@@ -102,7 +102,7 @@ internal sealed partial class PayerChannelActor
         GetTermsAsync(open).PipeTo(Self);
     }
 
-    private async Task<object> GetTermsAsync(PayerChannelCommands.Open open) =>
+    private async Task<IOpeningResult> GetTermsAsync(PayerChannelCommands.Open open) =>
         await _payer.Payees.GetTermsAsync(State.Payee, open.Deposit.Currency.Code, open.ChainId ?? 0).ConfigureAwait(false) switch
         {
             ({ Terms: { } terms, Binding: { } binding } reply, _) => new TermsReceived(open, terms, binding, reply.Credit),
@@ -146,7 +146,7 @@ internal sealed partial class PayerChannelActor
             ));
     }
 
-    private async Task<object> OpenAsync(IActorRef list, ChannelKey key, ChannelTerms terms, bool funded)
+    private async Task<IOpeningResult> OpenAsync(IActorRef list, ChannelKey key, ChannelTerms terms, bool funded)
     {
         try
         {
@@ -216,14 +216,17 @@ internal sealed partial class PayerChannelActor
 
     private static string Truncate(string text) => Truncation.ToLength(text, 500);
 
-    private sealed record TermsReceived(PayerChannelCommands.Open Open, PaymentTerms Terms, IdentityBinding Binding, PeerCredit? Credit);
+    /// <summary>The result of one step of opening the channel, which the actor sends to itself.</summary>
+    private interface IOpeningResult;
+
+    private sealed record TermsReceived(PayerChannelCommands.Open Open, PaymentTerms Terms, IdentityBinding Binding, PeerCredit? Credit) : IOpeningResult;
 
     /// <summary>The payee's response to a credit query. The credit is null if the payee does not report it.</summary>
-    private sealed record CreditReceived(PeerCredit? Credit);
+    private sealed record CreditReceived(PeerCredit? Credit) : IOpeningResult;
 
-    private sealed record Opened;
+    private sealed record Opened : IOpeningResult;
 
-    private sealed record OpenFailed(Refusal Refusal, bool IsRefusedByPayee, bool IsUnfunded = false);
+    private sealed record OpenFailed(Refusal Refusal, bool IsRefusedByPayee, bool IsUnfunded = false) : IOpeningResult;
 
     private sealed record RetryOpening : INotInfluenceReceiveTimeout;
 }

@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -19,7 +20,12 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="registry">The registry that resolves the session region.</param>
 /// <param name="time">The time provider.</param>
 /// <param name="pay">A function that pays over the channel with a request ID. Any refusal other than PAYMENT_PENDING means that nothing was paid.</param>
-internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyActorRegistry registry, TimeProvider time, Func<string, Task<object>> pay)
+internal sealed class SessionPayment(
+    PayerChannelCommands.Send send,
+    IReadOnlyActorRegistry registry,
+    TimeProvider time,
+    Func<string, Task<Reply<PaymentStatus>>> pay
+)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
@@ -28,16 +34,19 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
     private readonly string _input = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{send.Amount}\n{send.Memo}")));
 
     /// <summary>Runs the payment and returns the reply for <see cref="PayerChannelCommands.Send"/>.</summary>
-    public async Task<object> RunAsync()
+    public async Task<Reply<PaymentStatus>> RunAsync()
     {
         // The reservation ID is also the channel's request ID, so each can be looked up from the other.
         for (var requestId = send.RequestId; ; requestId = Guid.CreateVersion7().ToString("N"))
         {
-            switch (await AskAsync(new SessionCommands.LookUpIdempotencyKey(_session, send.RequestId, _operation, _input)).ConfigureAwait(false))
+            switch (
+                await AskAsync<IdempotencyLookupResult>(new SessionCommands.LookUpIdempotencyKey(_session, send.RequestId, _operation, _input))
+                    .ConfigureAwait(false)
+            )
             {
-                case IdempotencyLookupResult { ReservationId: not null } paid:
+                case { Value: { ReservationId: not null } paid }:
                     return new PaymentStatus(send.RequestId, PaymentOutcome.Accepted, paid.Cost);
-                case Refusal refusal:
+                case { Refusal: { } refusal, IsUnexpected: false }:
                     return refusal;
             }
 
@@ -45,15 +54,15 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
             {
                 IdempotencyKey = send.RequestId,
             };
-            switch (await AskAsync(reserve).ConfigureAwait(false))
+            switch ((await AskAsync<Reserved>(reserve).ConfigureAwait(false)).Refusal)
             {
-                case Reserved:
+                case null:
                     return await PayAsync(requestId).ConfigureAwait(false);
-                case Refusal { Code: ErrorCodes.Conflict }:
+                case { Code: ErrorCodes.Conflict }:
                     // Either a rejected earlier attempt used this ID, or a concurrent attempt is slightly ahead. The next iteration waits for a concurrent
                     // attempt.
                     continue;
-                case Refusal { Code: ErrorCodes.PaymentPending } timeout:
+                case { Code: ErrorCodes.PaymentPending } timeout:
                     // The reservation may still succeed, but no payment would follow, so release it.
                     await ReleaseAsync(requestId, "The request to the session timed out.").ConfigureAwait(false);
                     return timeout;
@@ -63,50 +72,39 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
         }
     }
 
-    private async Task<object> PayAsync(string requestId)
+    private async Task<Reply<PaymentStatus>> PayAsync(string requestId)
     {
         var outcome = await pay(requestId).ConfigureAwait(false);
         switch (outcome)
         {
-            case PaymentStatus { Outcome: PaymentOutcome.Accepted } paid:
-                await AskAsync(new SessionCommands.Commit(_session, requestId, paid.Cost, CreateTraceStep(paid.Cost, error: null))).ConfigureAwait(false);
+            case { Value: { Outcome: PaymentOutcome.Accepted } paid }:
+                await AskAsync<SessionView>(new SessionCommands.Commit(_session, requestId, paid.Cost, CreateTraceStep(paid.Cost, error: null)))
+                    .ConfigureAwait(false);
                 break;
-            case PaymentStatus { Outcome: PaymentOutcome.Refused }:
+            case { Value.Outcome: PaymentOutcome.Refused }:
                 await ReleaseAsync(requestId, "The payee rejected the payment.").ConfigureAwait(false);
                 break;
-            case Refusal { Code: not ErrorCodes.PaymentPending } refusal:
+            case { Refusal: { Code: not ErrorCodes.PaymentPending } refusal }:
                 await ReleaseAsync(requestId, refusal.ToErrorText()).ConfigureAwait(false);
                 break;
             default:
-                await AskAsync(new SessionCommands.Resolve(_session, requestId)).ConfigureAwait(false);
+                await AskAsync<SessionView>(new SessionCommands.Resolve(_session, requestId)).ConfigureAwait(false);
                 break;
         }
 
-        return outcome is PaymentStatus status ? status with { RequestId = send.RequestId } : outcome;
+        return outcome.Value is { } status ? status with { RequestId = send.RequestId } : outcome;
     }
 
-    private Task<object> ReleaseAsync(string requestId, string reason) =>
-        AskAsync(new SessionCommands.Release(_session, requestId, CreateTraceStep(Amount.Zero(send.Amount.Currency), reason)));
+    private Task<Reply<SessionView>> ReleaseAsync(string requestId, string reason) =>
+        AskAsync<SessionView>(new SessionCommands.Release(_session, requestId, CreateTraceStep(Amount.Zero(send.Amount.Currency), reason)));
 
-    private async Task<object> AskAsync(ISessionMessage message)
-    {
-        if (!registry.TryGet<ActorKeys.Sessions>(out var sessions))
-        {
-            return new Refusal(ErrorCodes.Internal, "Sessions are not available on this peer.");
-        }
-
-        try
-        {
-            return await sessions.AskEntityAsync(message, Timeout).ConfigureAwait(false);
-        }
-        catch (AskTimeoutException)
-        {
-            return new Refusal(
-                ErrorCodes.PaymentPending,
-                "The outcome of the payment is not known yet. Retry with the same request ID, which will not pay twice."
-            );
-        }
-    }
+    private Task<Reply<T>> AskAsync<T>(ISessionMessage message)
+        where T : class =>
+        registry.TryGet<ActorKeys.Sessions>(out var sessions)
+            ? sessions.AskEntityAsync<T>(message, Timeout, static (_, _) =>
+                new Refusal(ErrorCodes.PaymentPending, "The outcome of the payment is not known yet. Retry with the same request ID, which will not pay twice.")
+            )
+            : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.Internal, "Sessions are not available on this peer."));
 
     private TraceStep CreateTraceStep(Amount cost, string? error) =>
         new(0, StepKinds.Payment, _operation, _startedAt, time.GetUtcNow() - _startedAt, cost, error is null, error, null, null);

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
@@ -147,13 +148,13 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         }
     }
 
-    private void Run(FetchCall call, string fingerprint, Task<object> run)
+    private void Run(FetchCall call, string fingerprint, Task<Reply<FetchResponse>> run)
     {
         var key = call.Command.IdempotencyKey;
         _running.Add(key, new RunningFetch(call, fingerprint, [Sender]));
         run.PipeTo(
             Self,
-            success: reply => new FetchEnded(key, reply, null),
+            success: reply => new FetchEnded(key, reply.ToMessage(), null),
             failure: e => new FetchEnded(
                 key,
                 new Refusal(

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Contracts;
@@ -11,14 +12,14 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 internal sealed partial class FetchCall
 {
     /// <summary>Commits or releases the session's reservation for an authorization whose outcome is known.</summary>
-    public static Task<object> CommitOrReleaseAsync(FetchServices services, Authorization known, TraceStep step) =>
-        services.AskSessionAsync(
+    public static Task<Reply<SessionView>> CommitOrReleaseAsync(FetchServices services, Authorization known, TraceStep step) =>
+        services.AskSessionAsync<SessionView>(
             known.Outcome == FetchOutcome.Paid
                 ? new SessionCommands.Commit(known.Signed.SessionId, known.Signed.ReservationId, known.Amount, step)
                 : new SessionCommands.Release(known.Signed.SessionId, known.Signed.ReservationId, step)
         );
 
-    private async Task<object> PayAsync(int number, PaymentOffer offer, ChainOptions? chain)
+    private async Task<Reply<FetchResponse>> PayAsync(int number, PaymentOffer offer, ChainOptions? chain)
     {
         var amount = new Amount(offer.Micro, command.MaxPrice.Currency);
         var reservationId = CreateReservationId();
@@ -57,11 +58,11 @@ internal sealed partial class FetchCall
                 )
             )
             .ConfigureAwait(false);
-        if (recorded is not Authorization authorization)
+        if (recorded.Value is not { } authorization)
         {
-            var persistFailure = recorded as Refusal ?? new Refusal(ErrorCodes.Internal, "The payment could not be persisted, so it was not sent.");
+            var persistFailure = recorded.Refusal!;
             await services
-                .AskSessionAsync(
+                .AskSessionAsync<SessionView>(
                     new SessionCommands.Release(command.SessionId, reservationId, CreateTraceStep(Amount.Zero(amount.Currency), persistFailure, null))
                 )
                 .ConfigureAwait(false);
@@ -86,20 +87,22 @@ internal sealed partial class FetchCall
     /// Creates a Stripe Shared Payment Token, persists it, and then sends it. A token that was never sent cannot be used, so a failure releases the
     /// reservation.
     /// </summary>
-    private async Task<object> MintAndSendAsync(Authorization authorization, StripeOffer offer)
+    private async Task<Reply<FetchResponse>> MintAndSendAsync(Authorization authorization, StripeOffer offer)
     {
         var signed = authorization.Signed;
         var (token, failure) = await SendAsync(t => services.Stripe!.MintAsync(offer, signed.ReservationId, t)).ConfigureAwait(false);
         var recorded = token is null
             ? new Refusal(ErrorCodes.PaymentRequired, $"Could not create the Stripe token to pay {authorization.Amount} by card. {failure} Nothing was paid.")
             : await RecordAsync(new FetchEvents.Minted(signed.Key, signed.Number, offer.Credential(token))).ConfigureAwait(false);
-        if (recorded is Authorization { Outcome: FetchOutcome.Unknown, HasCredential: true } ready)
+        if (recorded.Value is { Outcome: FetchOutcome.Unknown, HasCredential: true } ready)
         {
             return await SendPaidAsync(ready, isResend: false).ConfigureAwait(false);
         }
 
-        var refusal = recorded as Refusal ?? new Refusal(ErrorCodes.PaymentPending, "The payment was canceled before it was sent. Try again.");
-        if (await RecordAsync(new FetchEvents.Unused(signed.Key, signed.Number)).ConfigureAwait(false) is Authorization { IsOpen: false } unused)
+        var refusal = recorded is { Refusal: { } refused, IsUnexpected: false }
+            ? refused
+            : new Refusal(ErrorCodes.PaymentPending, "The payment was canceled before it was sent. Try again.");
+        if (await RecordAsync(new FetchEvents.Unused(signed.Key, signed.Number)).ConfigureAwait(false) is { Value: { IsOpen: false } unused })
         {
             await CommitOrReleaseAsync(services, unused, CreateTraceStep(Amount.Zero(unused.Amount.Currency), refusal, null)).ConfigureAwait(false);
         }
@@ -107,7 +110,7 @@ internal sealed partial class FetchCall
         return refusal;
     }
 
-    private async Task<object> SendPaidAsync(Authorization authorization, bool isResend)
+    private async Task<Reply<FetchResponse>> SendPaidAsync(Authorization authorization, bool isResend)
     {
         var signed = authorization.Signed;
         var (response, failure) = await SendAsync(token => FetchClient.PayAsync(call, signed.Key, (signed.Header, signed.Credential), token))
@@ -122,13 +125,13 @@ internal sealed partial class FetchCall
             { IsRefused: true } when !isResend || verdict.IsRefunded => new FetchEvents.Refused(signed.Key, signed.Number),
             _ => null,
         };
-        var known = evt is null ? authorization : await RecordAsync(evt).ConfigureAwait(false) as Authorization ?? authorization;
+        var known = evt is null ? authorization : (await RecordAsync(evt).ConfigureAwait(false)).Value ?? authorization;
         FetchFaults.Hit(FetchFaults.Recorded);
         if (known is { IsOpen: true, IsStripe: true } && response is not null && services.Stripe is { } stripe)
         {
             // Stripe reports the outcome immediately, whereas a chain is conclusive only at expiry. If this query fails, a later check retries it.
             var (outcomeEvent, _) = await SendAsync(token => stripe.GetOutcomeAsync(known, hasExpired: false, token)).ConfigureAwait(false);
-            known = outcomeEvent is null ? known : await RecordAsync(outcomeEvent).ConfigureAwait(false) as Authorization ?? known;
+            known = outcomeEvent is null ? known : (await RecordAsync(outcomeEvent).ConfigureAwait(false)).Value ?? known;
         }
 
         if (!known.IsOpen)

@@ -53,14 +53,16 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         );
 
     /// <summary>Sends the request and pays if the server requires it. Records at most one authorization, with the specified number.</summary>
-    public async Task<object> RunAsync(int number)
+    public async Task<Reply<FetchResponse>> RunAsync(int number)
     {
         var free = Amount.Zero(command.MaxPrice.Currency);
-        switch (await services.AskSessionAsync(new SessionCommands.Check(command.SessionId, GetOperationName(call.Url), free)).ConfigureAwait(false))
+        switch (
+            await services.AskSessionAsync<GuardVerdict>(new SessionCommands.Check(command.SessionId, GetOperationName(call.Url), free)).ConfigureAwait(false)
+        )
         {
-            case Refusal refusal:
+            case { Refusal: { } refusal, IsUnexpected: false }:
                 return refusal;
-            case GuardVerdict { Allowed: false } verdict:
+            case { Value: { Allowed: false } verdict }:
                 return new Refusal(verdict.Code!, verdict.Reason!);
         }
 
@@ -96,7 +98,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
             }
 
             var outcome = await PayAsync(number, offer!, chain).ConfigureAwait(false);
-            if (outcome is not Refusal { Code: ErrorCodes.Conflict } || attempt == MaxChallenges)
+            if (outcome.Refusal is not { Code: ErrorCodes.Conflict } || attempt == MaxChallenges)
             {
                 return outcome;
             }
@@ -104,11 +106,11 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     }
 
     /// <summary>Resends an authorization that was sent before, without signing a new one.</summary>
-    public Task<object> ResendAsync(Authorization authorization) => SendPaidAsync(authorization, isResend: true);
+    public Task<Reply<FetchResponse>> ResendAsync(Authorization authorization) => SendPaidAsync(authorization, isResend: true);
 
     private bool HasAuthorization => call.Headers.Keys.Any(h => h.Equals("Authorization", StringComparison.OrdinalIgnoreCase));
 
-    private async Task<object> CompleteWithoutPaymentAsync(BufferedHttpResponse? response, string? failure)
+    private async Task<Reply<FetchResponse>> CompleteWithoutPaymentAsync(BufferedHttpResponse? response, string? failure)
     {
         var free = Amount.Zero(command.MaxPrice.Currency);
         var reservationId = CreateReservationId();
@@ -122,32 +124,29 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
 
         var step = CreateTraceStep(free, unreachable, response);
         await services
-            .AskSessionAsync(
+            .AskSessionAsync<SessionView>(
                 response is null
                     ? new SessionCommands.Release(command.SessionId, reservationId, step)
                     : new SessionCommands.Commit(command.SessionId, reservationId, free, step)
             )
             .ConfigureAwait(false);
-        return unreachable ?? (object)CreateResponse(response!, FetchPayment.None, null);
+        return unreachable is null ? CreateResponse(response!, FetchPayment.None, null) : unreachable;
     }
 
     private async Task<Refusal?> ReserveAsync(string reservationId, Amount amount, string? channelKey) =>
-        await services
-            .AskSessionAsync(
-                new SessionCommands.Reserve(command.SessionId, reservationId, amount, GetOperationName(call.Url), channelKey, ComputeFingerprint(command))
-            )
-            .ConfigureAwait(false) switch
-        {
-            Reserved => null,
-            Refusal refusal => refusal,
-            var other => new Refusal(ErrorCodes.Internal, $"Unexpected reply from the session: {other.GetType().Name}."),
-        };
+        (
+            await services
+                .AskSessionAsync<Reserved>(
+                    new SessionCommands.Reserve(command.SessionId, reservationId, amount, GetOperationName(call.Url), channelKey, ComputeFingerprint(command))
+                )
+                .ConfigureAwait(false)
+        ).Refusal;
 
-    private async Task<object> RecordAsync(IFetchEvent evt)
+    private async Task<Reply<Authorization>> RecordAsync(IFetchEvent evt)
     {
         try
         {
-            return await journal.Ask<object>(new PersistFetchEvent(evt), JournalTimeout).ConfigureAwait(false);
+            return Reply<Authorization>.FromMessageOrRefuse(await journal.Ask<object>(new PersistFetchEvent(evt), JournalTimeout).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -30,20 +31,11 @@ internal sealed record FetchServices(
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Sends a message to a session and returns its reply, or a refusal on timeout.</summary>
-    public async Task<object> AskSessionAsync(ISessionMessage message)
-    {
-        if (!Registry.TryGet<ActorKeys.Sessions>(out var sessions))
-        {
-            return new Refusal(ErrorCodes.Internal, "Sessions are not available on this peer.");
-        }
-
-        try
-        {
-            return await sessions.AskEntityAsync(message, SessionTimeout).ConfigureAwait(false);
-        }
-        catch (AskTimeoutException)
-        {
-            return new Refusal(ErrorCodes.Timeout, $"The session did not respond to {message.GetType().Name} within {SessionTimeout.TotalSeconds} seconds.");
-        }
-    }
+    public Task<Reply<T>> AskSessionAsync<T>(ISessionMessage message)
+        where T : class =>
+        Registry.TryGet<ActorKeys.Sessions>(out var sessions)
+            ? sessions.AskEntityAsync<T>(message, SessionTimeout, static (request, timeout) =>
+                new Refusal(ErrorCodes.Timeout, $"The session did not respond to {request.GetType().Name} within {timeout.TotalSeconds} seconds.")
+            )
+            : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.Internal, "Sessions are not available on this peer."));
 }

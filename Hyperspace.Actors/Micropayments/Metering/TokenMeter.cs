@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -100,7 +101,7 @@ internal sealed class TokenMeter(
             }
 
             var (reply, count) = await PayAsync(allowed).ConfigureAwait(false);
-            switch (reply)
+            switch (reply.Value)
             {
                 case VoucherAccepted accepted:
                     _paid += count;
@@ -116,7 +117,7 @@ internal sealed class TokenMeter(
                             cancellationToken
                         )
                         .ConfigureAwait(false);
-                    if (waited is not VoucherAccepted)
+                    if (waited.Value is not VoucherAccepted)
                     {
                         yield return Stop(waited);
                         yield break;
@@ -133,11 +134,11 @@ internal sealed class TokenMeter(
     /// <summary>
     /// Pays for as many tokens as the balance covers. If it covers none, attempts to pay for one token so that the refusal reports the required amount.
     /// </summary>
-    private async Task<(object Reply, int Count)> PayAsync(int count)
+    private async Task<(Reply<IVoucherReply> Reply, int Count)> PayAsync(int count)
     {
         // Ignores the stream's cancellation: the payment may already be persisted, so its outcome must be reported.
         var reply = await MeterAsync(count).ConfigureAwait(false);
-        if (count > 1 && reply is VoucherRefused { Code: ErrorCodes.PaymentInsufficient, Channel: { } standing })
+        if (count > 1 && reply.Value is VoucherRefused { Code: ErrorCodes.PaymentInsufficient, Channel: { } standing })
         {
             var affordable = Math.Max(1, CountAffordable(getCost(_paid) + (standing.Accepted - standing.Spent), count - 1));
             return (await MeterAsync(affordable).ConfigureAwait(false), affordable);
@@ -146,7 +147,7 @@ internal sealed class TokenMeter(
         return (reply, count);
     }
 
-    private Task<object> MeterAsync(int count) =>
+    private Task<Reply<IVoucherReply>> MeterAsync(int count) =>
         AskAsync(
             new MeteringCommands.Meter(channelId, payerId, streamId, getCost(_paid), getCost(_paid + count)) { Tool = tool },
             ChannelLimits.AskTimeout,
@@ -169,11 +170,11 @@ internal sealed class TokenMeter(
         return low;
     }
 
-    private async Task<object> AskAsync(object message, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<Reply<IVoucherReply>> AskAsync(object message, TimeSpan timeout, CancellationToken cancellationToken)
     {
         try
         {
-            return await channels.Ask<object>(message, timeout, cancellationToken).ConfigureAwait(false);
+            return Reply<IVoucherReply>.FromMessageOrRefuse(await channels.Ask<object>(message, timeout, cancellationToken).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {
@@ -181,17 +182,8 @@ internal sealed class TokenMeter(
         }
     }
 
-    private MeteredEvent.Stopped Stop(object reply) =>
-        new(
-            reply switch
-            {
-                VoucherRefused refused => AddTimeoutDetail(new Refusal(refused.Code, refused.Message)),
-                Refusal refusal => AddTimeoutDetail(refusal),
-                _ => new Refusal(ErrorCodes.Internal, $"Unexpected reply from the channel: {reply.GetType().Name}."),
-            },
-            _paid,
-            getCost(_paid)
-        );
+    private MeteredEvent.Stopped Stop(Reply<IVoucherReply> reply) =>
+        new(AddTimeoutDetail(reply.Value is VoucherRefused refused ? new Refusal(refused.Code, refused.Message) : reply.Refusal!), _paid, getCost(_paid));
 
     private Refusal AddTimeoutDetail(Refusal refusal) =>
         refusal.Code == ErrorCodes.PaymentInsufficient

@@ -25,7 +25,7 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvide
 
         try
         {
-            return Reply<TReply>.FromMessage(await actor.AskEntityAsync(message, timeout).ConfigureAwait(false));
+            return await actor.AskEntityAsync<TReply>(message, timeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
@@ -29,7 +30,7 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
     }
 
     /// <summary>Looks up an agent's card. Returns an <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
-    public async Task<object> FindAsync(ToolId id)
+    public async Task<Reply<AgentCardFound>> FindAsync(ToolId id)
     {
         if (ToolValidation.ParseId(id) is not var (provider, name))
         {

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Prices;
@@ -85,15 +86,15 @@ internal sealed class DiscoveryActor : HandlerActor
         RunAsync(command)
             .PipeTo(
                 Self,
-                success: response => new Finished(replyTo, response),
+                success: response => new Finished(replyTo, response.ToMessage()),
                 failure: e => new Finished(replyTo, new Refusal(ErrorCodes.Internal, $"Tool discovery failed: {e.Message}"))
             );
     }
 
-    private async Task<object> RunAsync(ToolCommands.Discover command)
+    private async Task<Reply<DiscoveryResult>> RunAsync(ToolCommands.Discover command)
     {
         var response = await _discovery.RunAsync(command, _stopping.Token).ConfigureAwait(false);
-        if (response is DiscoveryResult { Tools.Count: > 0 } result)
+        if (response.Value is { Tools.Count: > 0 } result)
         {
             _prices.Put(result.Tools.Select(tool => (tool.Id, ToolPrice.From(tool.Definition))));
         }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
@@ -27,7 +28,7 @@ internal sealed class ToolDiscovery(
     private static readonly TimeSpan GossipTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Runs a discovery. Returns the result, or a refusal if the command is invalid.</summary>
-    public async Task<object> RunAsync(ToolCommands.Discover command, CancellationToken cancellationToken)
+    public async Task<Reply<DiscoveryResult>> RunAsync(ToolCommands.Discover command, CancellationToken cancellationToken)
     {
         var (plan, refusal) = DiscoveryPlan.Create(command, peer.Trust.GetReputation, peer.Trust.HasNegativeEvidence);
         if (plan is null)

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
@@ -70,15 +71,19 @@ internal sealed class InvocationServices(
     public ToolResultCache Results => results;
 
     /// <summary>Sends a message to a session and returns the reply. A timeout is returned as a refusal.</summary>
-    public Task<object> AskSessionAsync(ISessionMessage message) =>
-        AskAsync<ActorKeys.Sessions>(message, SessionTimeout, "Sessions are not available on this peer.");
+    public Task<Reply<T>> AskSessionAsync<T>(ISessionMessage message)
+        where T : class => AskAsync<ActorKeys.Sessions, T>(message, SessionTimeout, "Sessions are not available on this peer.");
 
     /// <summary>Looks up an earlier call by its idempotency key, waiting until the session has its outcome.</summary>
-    public async Task<object> RecallAsync(SessionCommands.LookUpIdempotencyKey recall, TimeSpan timeout) =>
-        await AskAsync<ActorKeys.Sessions>(recall, timeout > TimeSpan.Zero ? timeout : SessionTimeout, "Sessions are not available on this peer.")
+    public async Task<Reply<IdempotencyLookupResult>> RecallAsync(SessionCommands.LookUpIdempotencyKey recall, TimeSpan timeout) =>
+        await AskAsync<ActorKeys.Sessions, IdempotencyLookupResult>(
+                recall,
+                timeout > TimeSpan.Zero ? timeout : SessionTimeout,
+                "Sessions are not available on this peer."
+            )
             .ConfigureAwait(false) switch
         {
-            Refusal { Code: ErrorCodes.PaymentPending } => new Refusal(
+            { Refusal.Code: ErrorCodes.PaymentPending } => new Refusal(
                 ErrorCodes.Timeout,
                 $"The call with idempotencyKey '{recall.IdempotencyKey}' is still in progress. Retry with the same key to get the result. "
                     + $"You will not be charged again."
@@ -87,8 +92,8 @@ internal sealed class InvocationServices(
         };
 
     /// <summary>Sends a message to a payer channel and returns the reply. A timeout is returned as a refusal.</summary>
-    public Task<object> AskChannelAsync(IPayerChannelMessage message) =>
-        AskAsync<ActorKeys.PayerChannels>(message, PaymentTimeout, "This peer has no payment channels, so it can only call free tools.");
+    public Task<Reply<T>> AskChannelAsync<T>(IPayerChannelMessage message)
+        where T : class => AskAsync<ActorKeys.PayerChannels, T>(message, PaymentTimeout, "This peer has no payment channels, so it can only call free tools.");
 
     /// <summary>
     /// Returns a provider's capability record, fetching it if the cached record does not list the tool. Returns null if no record is available before the
@@ -126,23 +131,12 @@ internal sealed class InvocationServices(
         }
     }
 
-    private async Task<object> AskAsync<TKey>(object message, TimeSpan timeout, string missingActorMessage)
-    {
-        if (!registry.TryGet<TKey>(out var actor))
-        {
-            return new Refusal(ErrorCodes.Internal, missingActorMessage);
-        }
+    private Task<Reply<T>> AskAsync<TKey, T>(object message, TimeSpan timeout, string missingActorMessage)
+        where T : class =>
+        registry.TryGet<TKey>(out var actor)
+            ? actor.AskEntityAsync<T>(message, timeout, TimedOut)
+            : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.Internal, missingActorMessage));
 
-        try
-        {
-            return await actor.AskEntityAsync(message, timeout).ConfigureAwait(false);
-        }
-        catch (AskTimeoutException)
-        {
-            return new Refusal(
-                ErrorCodes.PaymentPending,
-                $"{message.GetType().Name} timed out after {timeout.TotalSeconds} seconds. Check the session before you try again."
-            );
-        }
-    }
+    private static Refusal TimedOut(object message, TimeSpan timeout) =>
+        new(ErrorCodes.PaymentPending, $"{message.GetType().Name} timed out after {timeout.TotalSeconds} seconds. Check the session before you try again.");
 }

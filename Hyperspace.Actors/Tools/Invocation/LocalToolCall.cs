@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Runners;
@@ -16,7 +17,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
 
     protected override string StepKind => _isPrivate ? StepKinds.Private : StepKinds.Tool;
 
-    protected override async Task ExecuteAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping)
+    protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
     {
         // With an idempotency key, the tool runs past the deadline so that a retry can get the result.
         using var runTimeout = CancellationTokenSource.CreateLinkedTokenSource(Command.IdempotencyKey is null ? deadline : stopping);
@@ -26,7 +27,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         respond(await RunAsync(runTimeout.Token).ConfigureAwait(false));
     }
 
-    private async Task<object> RunAsync(CancellationToken deadline)
+    private async Task<Reply<InvocationResult>> RunAsync(CancellationToken deadline)
     {
         try
         {

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -19,14 +20,14 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     : ToolCall(services, command, requestId)
 {
     private const string NoResultMessage = "The provider returned no result.";
-    private Task<object>? _paymentReport;
+    private Task<Reply<PaymentStatus>>? _paymentReport;
     private bool _hasRefreshedTerms;
 
     protected override void OnResponse(object value) => Services.Log.RecordOutbound(Command.ToolId, value, Elapsed);
 
     private ChannelKey GetChannelKey(Currency currency) => new(provider.ToString(), currency);
 
-    protected override async Task ExecuteAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping)
+    protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
     {
         var record = await Services.GetCapabilityRecordAsync(provider, name, deadline).ConfigureAwait(false);
         var definition = record?.Find(name);
@@ -54,7 +55,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         await CallUnpaidAsync(definition?.Price.Currency ?? Currency.Usdc, respond, deadline, stopping).ConfigureAwait(false);
     }
 
-    private async Task CallUnpaidAsync(Currency currency, Action<object> respond, CancellationToken deadline, CancellationToken stopping)
+    private async Task CallUnpaidAsync(Currency currency, Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
     {
         var free = Amount.Zero(currency);
         if (await ReserveAsync(free, channelKey: null).ConfigureAwait(false) is { } refused)
@@ -106,7 +107,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         Amount price,
         PaymentTerms terms,
         IdentityBinding binding,
-        Action<object> respond,
+        Action<Reply<InvocationResult>> respond,
         CancellationToken deadline,
         CancellationToken stopping
     )
@@ -125,11 +126,11 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         }
 
         var signed = await Services
-            .AskChannelAsync(new PayerChannelCommands.Pay(key, RequestId, price, terms, binding, Command.SessionId, name))
+            .AskChannelAsync<VoucherSigned>(new PayerChannelCommands.Pay(key, RequestId, price, terms, binding, Command.SessionId, name))
             .ConfigureAwait(false);
-        if (signed is not VoucherSigned { Voucher: { } voucher })
+        if (signed.Value is not { Voucher: { } voucher })
         {
-            if (signed is Refusal { Code: ErrorCodes.PaymentPending } pending)
+            if (signed.Refusal is { Code: ErrorCodes.PaymentPending } pending)
             {
                 // A voucher may have been signed, but it was never sent.
                 respond(pending);
@@ -138,12 +139,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
                 return;
             }
 
-            respond(
-                await ReleaseAsync(
-                        signed as Refusal ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {signed.GetType().Name}.")
-                    )
-                    .ConfigureAwait(false)
-            );
+            respond(await ReleaseAsync(signed.Refusal ?? new Refusal(ErrorCodes.Internal, "The payment channel returned no voucher.")).ConfigureAwait(false));
             return;
         }
 
@@ -162,21 +158,20 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         }
 
         var reported = await (_paymentReport ?? ReportPaymentAsync(key, attempt.Payment)).ConfigureAwait(false);
-        await FinishPaidAsync(attempt, reported, key, price, voucher, respond, deadline, stopping).ConfigureAwait(false);
+        await FinishPaidAsync(attempt, reported.Value, key, price, voucher, respond, deadline, stopping).ConfigureAwait(false);
     }
 
     private async Task FinishPaidAsync(
         RemoteCallAttempt attempt,
-        object reported,
+        PaymentStatus? payment,
         ChannelKey key,
         Amount price,
         Voucher voucher,
-        Action<object> respond,
+        Action<Reply<InvocationResult>> respond,
         CancellationToken deadline,
         CancellationToken stopping
     )
     {
-        var payment = reported as PaymentStatus;
         if (payment is { Outcome: PaymentOutcome.Refused })
         {
             ReportOutcome(attempt, paid: null);
@@ -211,10 +206,15 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
                 )
             );
             var resolved = await PollPaymentOutcomeAsync(key, stopping).ConfigureAwait(false);
-            _ =
-                resolved.Outcome == PaymentOutcome.Accepted
-                    ? await CommitPaidAsync(attempt with { Outcome = null }, resolved).ConfigureAwait(false)
-                    : await ReleaseAsync(attempt.ToRefusal("The provider did not accept the payment.")).ConfigureAwait(false);
+            if (resolved.Outcome == PaymentOutcome.Accepted)
+            {
+                await CommitPaidAsync(attempt with { Outcome = null }, resolved).ConfigureAwait(false);
+            }
+            else
+            {
+                await ReleaseAsync(attempt.ToRefusal("The provider did not accept the payment.")).ConfigureAwait(false);
+            }
+
             return;
         }
 
@@ -244,7 +244,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         }
 
         var applyRefund = new PayerChannelCommands.ApplyRefund(key, RequestId, refund.ToByteArray(), Command.SessionId);
-        return await Services.AskChannelAsync(applyRefund).ConfigureAwait(false) is PaymentStatus { Outcome: PaymentOutcome.Accepted } refunded
+        return await Services.AskChannelAsync<PaymentStatus>(applyRefund).ConfigureAwait(false) is { Value: { Outcome: PaymentOutcome.Accepted } refunded }
             ? refunded
             : null;
     }
@@ -253,13 +253,13 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     /// Commits a paid call to the session. If the call failed without a refund, the payee is queried again later, because the refund may have been lost in
     /// transit.
     /// </summary>
-    private async Task<object> CommitPaidAsync(RemoteCallAttempt attempt, PaymentStatus payment)
+    private async Task<InvocationResult> CommitPaidAsync(RemoteCallAttempt attempt, PaymentStatus payment)
     {
         var (run, refundedAmount) = (attempt.Outcome is { } outcome ? ToolRunResult.FromOutcome(outcome) : CreateLostResult(attempt), payment.Refunded);
         run = refundedAmount.IsZero ? run : run with { Error = $"{run.Error} {refundedAmount} was refunded." };
         var committed = await CommitAsync(run, payment.Cost, attempt.Receipt, mayBeRefunded: !run.Ok && refundedAmount.IsZero, isLost: attempt.Outcome is null)
             .ConfigureAwait(false);
-        return committed is InvocationResult result ? result with { Refunded = refundedAmount } : committed;
+        return committed with { Refunded = refundedAmount };
     }
 
     /// <summary>Reads the provider's current terms so that the payment can be retried, at most once per call. Returns null if a retry would not help.</summary>
@@ -290,7 +290,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             : null;
     }
 
-    protected override async Task<object> FetchEarlierResultAsync(IdempotencyLookupResult earlierCall, CancellationToken deadline)
+    protected override async Task<Reply<InvocationResult>> FetchEarlierResultAsync(IdempotencyLookupResult earlierCall, CancellationToken deadline)
     {
         ChannelKey? paymentChannel = earlierCall.ChannelKey is { } channel ? ChannelKey.Parse(channel) : null;
         Voucher? voucher = null;
@@ -302,7 +302,10 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
 
         if (paymentChannel is { } key)
         {
-            if (await Services.AskChannelAsync(new PayerChannelCommands.GetVoucher(key, RequestId)).ConfigureAwait(false) is not VoucherSigned signed)
+            if (
+                await Services.AskChannelAsync<VoucherSigned>(new PayerChannelCommands.GetVoucher(key, RequestId)).ConfigureAwait(false)
+                is not { Value: { } signed }
+            )
             {
                 return AlreadyServed(earlierCall);
             }
@@ -373,8 +376,8 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         }
     }
 
-    private Task<object> ReportPaymentAsync(ChannelKey key, PaymentOutcome outcome) =>
-        Services.AskChannelAsync(new PayerChannelCommands.ReportOutcome(key, RequestId, outcome));
+    private Task<Reply<PaymentStatus>> ReportPaymentAsync(ChannelKey key, PaymentOutcome outcome) =>
+        Services.AskChannelAsync<PaymentStatus>(new PayerChannelCommands.ReportOutcome(key, RequestId, outcome));
 
     private ToolRunResult CreateLostResult(RemoteCallAttempt attempt)
     {

@@ -36,7 +36,7 @@ internal sealed class RemoteToolStream(
 
     protected override void OnResponse(object value) => Services.Log.RecordOutbound(Command.ToolId, value, Elapsed);
 
-    protected override async Task ExecuteAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping)
+    protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
     {
         var record = await Services.GetCapabilityRecordAsync(provider, name, deadline).ConfigureAwait(false);
         if (record?.Find(name) is not { } tool)
@@ -81,7 +81,7 @@ internal sealed class RemoteToolStream(
         }
     }
 
-    private async Task<object> StreamFreeAsync(ToolDefinition tool, CancellationToken deadline)
+    private async Task<Reply<InvocationResult>> StreamFreeAsync(ToolDefinition tool, CancellationToken deadline)
     {
         var free = Amount.Zero(tool.Price.Currency);
         if (await ReserveAsync(free, channelKey: null).ConfigureAwait(false) is { } refused)
@@ -111,7 +111,7 @@ internal sealed class RemoteToolStream(
         ToolDefinition tool,
         PaymentTerms terms,
         IdentityBinding binding,
-        Action<object> respond,
+        Action<Reply<InvocationResult>> respond,
         CancellationToken deadline,
         CancellationToken stopping
     )
@@ -132,21 +132,17 @@ internal sealed class RemoteToolStream(
 
         using var payment = new StreamPayment(Services, key, RequestId, provider, tool, Terms);
         var firstVoucherReply = await payment.BeginAsync(terms, binding).ConfigureAwait(false);
-        if (firstVoucherReply is not VoucherSigned signed)
+        if (firstVoucherReply.Value is not { } signed)
         {
-            if (firstVoucherReply is Refusal { Code: ErrorCodes.PaymentPending })
+            if (firstVoucherReply.Refusal is { Code: ErrorCodes.PaymentPending })
             {
                 // A voucher may have been signed, but it was never sent.
-                await Services.AskChannelAsync(new PayerChannelCommands.ReportOutcome(key, RequestId, PaymentOutcome.Refused)).ConfigureAwait(false);
+                await Services
+                    .AskChannelAsync<PaymentStatus>(new PayerChannelCommands.ReportOutcome(key, RequestId, PaymentOutcome.Refused))
+                    .ConfigureAwait(false);
             }
 
-            respond(
-                await ReleaseAsync(
-                        firstVoucherReply as Refusal
-                            ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {firstVoucherReply.GetType().Name}.")
-                    )
-                    .ConfigureAwait(false)
-            );
+            respond(await ReleaseAsync(firstVoucherReply.Refusal!).ConfigureAwait(false));
             return;
         }
 
@@ -164,7 +160,7 @@ internal sealed class RemoteToolStream(
 
         // The charge includes tokens that were paid for but lost in transit. If the stream was interrupted, the provider's journal determines the cost.
         var status = await Services
-            .AskChannelAsync(
+            .AskChannelAsync<PaymentStatus>(
                 _chargedMicro is { } charged
                     ? new MeteringCommands.EndStream(
                         key,
@@ -174,7 +170,7 @@ internal sealed class RemoteToolStream(
                     : new PayerChannelCommands.ReportOutcome(key, RequestId, PaymentOutcome.Unknown)
             )
             .ConfigureAwait(false);
-        if (status is PaymentStatus { Outcome: not PaymentOutcome.Unknown } known)
+        if (status.Value is { Outcome: not PaymentOutcome.Unknown } known)
         {
             if (error is { Code: ErrorCodes.PriceChanged } && known.Cost.IsZero && !_hasRefreshedTerms)
             {

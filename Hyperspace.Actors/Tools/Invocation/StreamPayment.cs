@@ -49,7 +49,7 @@ internal sealed class StreamPayment(
     public Refusal? Failure { get; private set; }
 
     /// <summary>Opens the channel if necessary and signs the first voucher. Returns a <see cref="Refusal"/> if no voucher was signed.</summary>
-    public async Task<object> BeginAsync(PaymentTerms payment, IdentityBinding binding)
+    public async Task<Reply<VoucherSigned>> BeginAsync(PaymentTerms payment, IdentityBinding binding)
     {
         _paidTokens = GetAffordableTokens(terms.TokensAhead);
         var first = tool.GetCost(_paidTokens);
@@ -59,7 +59,7 @@ internal sealed class StreamPayment(
         }
 
         var signed = await services
-            .AskChannelAsync(new PayerChannelCommands.Pay(channelKey, requestId, first, payment, binding, terms.SessionId, IsStream: true))
+            .AskChannelAsync<VoucherSigned>(new PayerChannelCommands.Pay(channelKey, requestId, first, payment, binding, terms.SessionId, IsStream: true))
             .ConfigureAwait(false);
         (AuthorizedAmount, VoucherCount) = (first, 1);
         return signed;
@@ -97,7 +97,10 @@ internal sealed class StreamPayment(
     {
         try
         {
-            if (await services.AskChannelAsync(new MeteringCommands.Raise(channelKey, requestId, increment)).ConfigureAwait(false) is not VoucherSigned signed)
+            if (
+                await services.AskChannelAsync<VoucherSigned>(new MeteringCommands.Raise(channelKey, requestId, increment)).ConfigureAwait(false)
+                is not { Value: { } signed }
+            )
             {
                 Failure ??= new Refusal(ErrorCodes.PaymentInsufficient, "The payment channel could not sign another voucher for this stream.");
                 return;

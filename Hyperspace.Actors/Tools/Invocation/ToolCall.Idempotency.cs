@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
@@ -27,8 +28,8 @@ internal abstract partial class ToolCall
     /// Retrieves the result of the earlier call with id <see cref="RequestId"/> when this peer has not cached it. Returns an <see cref="InvocationResult"/>, or
     /// a refusal if the result is unavailable.
     /// </summary>
-    protected virtual Task<object> FetchEarlierResultAsync(IdempotencyLookupResult earlierCall, CancellationToken deadline) =>
-        Task.FromResult<object>(AlreadyServed(earlierCall));
+    protected virtual Task<Reply<InvocationResult>> FetchEarlierResultAsync(IdempotencyLookupResult earlierCall, CancellationToken deadline) =>
+        Task.FromResult<Reply<InvocationResult>>(AlreadyServed(earlierCall));
 
     protected static Refusal AlreadyServed(IdempotencyLookupResult earlierCall) =>
         new(
@@ -73,14 +74,14 @@ internal abstract partial class ToolCall
     }
 
     /// <summary>Stores the recovered result of an earlier call in the session, replacing its "lost" status.</summary>
-    protected async Task<object> RestoreAsync(InvocationResult result)
+    protected async Task<InvocationResult> RestoreAsync(InvocationResult result)
     {
         var restore = new SessionCommands.RestoreResult(command.SessionId, command.IdempotencyKey!, CreateTraceStep(result), CacheResult(result));
-        await services.AskSessionAsync(restore).ConfigureAwait(false);
+        await services.AskSessionAsync<SessionView>(restore).ConfigureAwait(false);
         return result;
     }
 
-    private async Task RunIdempotentAsync(string key, Action<object> respond, CancellationToken deadline, CancellationToken stopping)
+    private async Task RunIdempotentAsync(string key, Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
     {
         do
         {
@@ -90,11 +91,11 @@ internal abstract partial class ToolCall
                     .ConfigureAwait(false)
             )
             {
-                case IdempotencyLookupResult { ReservationId: { } requestId } earlierCall:
+                case { Value: { ReservationId: { } requestId } earlierCall }:
                     RequestId = requestId;
-                    respond(FindCachedResult(earlierCall) ?? await FetchEarlierResultAsync(earlierCall, deadline).ConfigureAwait(false));
+                    respond(FindCachedResult(earlierCall) is { } cached ? cached : await FetchEarlierResultAsync(earlierCall, deadline).ConfigureAwait(false));
                     return;
-                case Refusal refusal:
+                case { Refusal: { } refusal, IsUnexpected: false }:
                     respond(refusal);
                     return;
             }
@@ -104,11 +105,11 @@ internal abstract partial class ToolCall
             await ExecuteAsync(RespondUnlessConflict, deadline, stopping).ConfigureAwait(false);
         } while (_keyConflict is not null);
 
-        void RespondUnlessConflict(object value)
+        void RespondUnlessConflict(Reply<InvocationResult> reply)
         {
-            if (!ReferenceEquals(value, _keyConflict))
+            if (!ReferenceEquals(reply.ToMessage(), _keyConflict))
             {
-                respond(value);
+                respond(reply);
             }
         }
     }

@@ -98,18 +98,16 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             activity?.Dispose();
         }
 
-        void RecordAndRespond(object value)
+        void RecordAndRespond(Reply<InvocationResult> reply)
         {
-            var error = value switch
-            {
-                InvocationResult result => result.Ok ? null : result.Error ?? "",
-                Refusal refusal => refusal.Code,
-                _ => null,
-            };
+            var error =
+                reply.IsRefused ? reply.Refusal.Code
+                : reply.Value.Ok ? null
+                : reply.Value.Error ?? "";
             PeerTelemetry.End(activity, error);
             PeerTelemetry.Record(PeerTelemetry.ToolCalls, tool, error, Elapsed);
-            OnResponse(value);
-            respond(value);
+            OnResponse(reply.ToMessage());
+            respond(reply.ToMessage());
         }
     }
 
@@ -117,7 +115,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     protected virtual void OnResponse(object value) { }
 
     /// <inheritdoc cref="RunAsync"/>
-    protected abstract Task ExecuteAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping);
+    protected abstract Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping);
 
     /// <summary>
     /// Assigns a new request id so that the call can reserve and pay a different amount. The previous reservation must have been released without payment.
@@ -136,20 +134,19 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
                 : await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(channelKey, default).ConfigureAwait(false);
         }
 
-        return await services
-            .AskSessionAsync(
+        var reply = await services
+            .AskSessionAsync<Reserved>(
                 new SessionCommands.Reserve(command.SessionId, RequestId, amount, command.ToolId.Value, channelKey, Fingerprint)
                 {
                     IdempotencyKey = command.IdempotencyKey,
                 }
             )
-            .ConfigureAwait(false) switch
+            .ConfigureAwait(false);
+        return reply.Refusal switch
         {
-            Reserved => null,
-            Refusal { Code: ErrorCodes.Conflict } refusal when command.IdempotencyKey is not null => _keyConflict = refusal,
-            Refusal { Code: ErrorCodes.PaymentPending } timeoutRefusal => AbandonReservation(timeoutRefusal),
-            Refusal refusal => refusal,
-            var other => new Refusal(ErrorCodes.Internal, $"Unexpected reply from the session: {other.GetType().Name}."),
+            { Code: ErrorCodes.Conflict } refusal when command.IdempotencyKey is not null => _keyConflict = refusal,
+            { Code: ErrorCodes.PaymentPending } timeoutRefusal => AbandonReservation(timeoutRefusal),
+            var refusal => refusal,
         };
     }
 
@@ -159,7 +156,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     private Refusal AbandonReservation(Refusal timeoutRefusal)
     {
         var step = CreateTraceStep(Amount.Zero(Currency.Usdc), ok: false, timeoutRefusal.ToErrorText(), null);
-        _ = services.AskSessionAsync(new SessionCommands.Release(command.SessionId, RequestId, step));
+        _ = services.AskSessionAsync<SessionView>(new SessionCommands.Release(command.SessionId, RequestId, step));
         return timeoutRefusal;
     }
 
@@ -186,7 +183,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     /// Whether the call failed without a refund or its outcome is unknown. If true, the session later queries the payee for a refund.
     /// </param>
     /// <param name="isLost">Whether the call was paid but its result never arrived. A retry with the same idempotency key may still get the result.</param>
-    protected async Task<object> CommitAsync(ToolRunResult run, Amount cost, PaymentReceipt? receipt, bool mayBeRefunded = false, bool isLost = false)
+    protected async Task<InvocationResult> CommitAsync(ToolRunResult run, Amount cost, PaymentReceipt? receipt, bool mayBeRefunded = false, bool isLost = false)
     {
         var result = CreateResult(run, cost, receipt) with { IsLost = isLost };
         var commit = new SessionCommands.Commit(command.SessionId, RequestId, cost, CreateTraceStep(result))
@@ -196,22 +193,22 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         };
 
         // Return the result even if the session could not persist it. The tool ran, and an error would make the caller run it again.
-        return await CompleteReservationAsync(commit, cost.IsZero).ConfigureAwait(false) is SessionView session ? result with { Session = session } : result;
+        return await CompleteReservationAsync(commit, cost.IsZero).ConfigureAwait(false) is { Value: { } session } ? result with { Session = session } : result;
     }
 
     /// <summary>
     /// Sends a commit or release to the session. A session that has restarted, for example after a failed write, has lost the reservations of free calls. In
     /// that case, this method reserves again and retries.
     /// </summary>
-    private async Task<object> CompleteReservationAsync(ISessionMessage end, bool isFree)
+    private async Task<Reply<SessionView>> CompleteReservationAsync(ISessionMessage end, bool isFree)
     {
-        var reply = await services.AskSessionAsync(end).ConfigureAwait(false);
+        var reply = await services.AskSessionAsync<SessionView>(end).ConfigureAwait(false);
         return
-            reply is Refusal { Code: ErrorCodes.Conflict }
+            reply.Refusal is { Code: ErrorCodes.Conflict }
             && isFree
             && command.IdempotencyKey is null
             && await ReserveAsync(Amount.Zero(Currency.Usdc), channelKey: null).ConfigureAwait(false) is null
-            ? await services.AskSessionAsync(end).ConfigureAwait(false)
+            ? await services.AskSessionAsync<SessionView>(end).ConfigureAwait(false)
             : reply;
     }
 
@@ -227,7 +224,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         {
             await Task.Delay(wait, services.Peer.Time, stopping).ConfigureAwait(false);
             var resolve = new PayerChannelCommands.Resolve(channelKey, RequestId) { SessionId = command.SessionId };
-            if (await services.AskChannelAsync(resolve).ConfigureAwait(false) is PaymentStatus { Outcome: not PaymentOutcome.Unknown } payment)
+            if (await services.AskChannelAsync<PaymentStatus>(resolve).ConfigureAwait(false) is { Value: { Outcome: not PaymentOutcome.Unknown } payment })
             {
                 return payment;
             }

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Akka.Actor;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
@@ -32,16 +33,18 @@ internal sealed partial class ToolInvokeHandler
     private async Task<Contracts.Money.Amount?> GetEarlierPaymentAsync(ToolInvocation request) =>
         request.Voucher is { ChannelId.Length: 32 }
         && registry.TryGet<ActorKeys.PayeeChannels>(out _)
-        && await AskChannelAsync(request).ConfigureAwait(false) is PayeeChannelView { RequestPaid: true, RequestCost: var cost }
+        && await AskChannelAsync(request).ConfigureAwait(false) is { Value: { RequestPaid: true, RequestCost: var cost } }
             ? cost
             : null;
 
-    private async Task<object> AskChannelAsync(ToolInvocation request)
+    private async Task<Reply<PayeeChannelView>> AskChannelAsync(ToolInvocation request)
     {
         var get = new PayeeChannelCommands.Get(ChannelIds.ToId(request.Voucher.ChannelId.Span), request.RequestId);
         try
         {
-            return await registry.Get<ActorKeys.PayeeChannels>().Ask<object>(get, ChannelLimits.AskTimeout).ConfigureAwait(false);
+            return Reply<PayeeChannelView>.FromMessageOrRefuse(
+                await registry.Get<ActorKeys.PayeeChannels>().Ask<object>(get, ChannelLimits.AskTimeout).ConfigureAwait(false)
+            );
         }
         catch (AskTimeoutException e)
         {
@@ -56,7 +59,7 @@ internal sealed partial class ToolInvokeHandler
     private async Task<ToolOutcome?> RefundLostCallAsync(PeerId caller, ToolInvocation request, SignedEnvelope receipt)
     {
         if (
-            await AskChannelAsync(request).ConfigureAwait(false) is not PayeeChannelView { RequestCost: var paid } view
+            await AskChannelAsync(request).ConfigureAwait(false) is not { Value: { RequestCost: var paid } view }
             || view is { RequestLost: false, RequestRefund: null }
         )
         {

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
@@ -118,9 +119,9 @@ internal sealed partial class ToolInvokeHandler(
         {
             // A stored outcome was already paid for, regardless of the current price.
             var reply = await AcceptVoucherAsync(call, request, result is null ? price : Contracts.Money.Amount.Zero(price.Currency)).ConfigureAwait(false);
-            if (reply is not VoucherAccepted accepted)
+            if (reply.Value is not VoucherAccepted accepted)
             {
-                yield return reply is VoucherRefused refused ? Refused(refused) : Refused((Refusal)reply);
+                yield return reply.Value is VoucherRefused refused ? Refused(refused) : Refused(reply.Refusal!);
                 yield break;
             }
 
@@ -244,7 +245,7 @@ internal sealed partial class ToolInvokeHandler(
         );
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be awaited.
-    private async Task<object> AcceptVoucherAsync(RpcCall call, ToolInvocation request, Contracts.Money.Amount price)
+    private async Task<Reply<IVoucherReply>> AcceptVoucherAsync(RpcCall call, ToolInvocation request, Contracts.Money.Amount price)
     {
         if (!registry.TryGet<ActorKeys.PayeeChannels>(out var channels))
         {
@@ -264,7 +265,7 @@ internal sealed partial class ToolInvokeHandler(
                 IsForToolRun = true,
                 Tool = request.Tool,
             };
-            return await channels.Ask<object>(accept, AcceptTimeout).ConfigureAwait(false);
+            return Reply<IVoucherReply>.FromMessage(await channels.Ask<object>(accept, AcceptTimeout).ConfigureAwait(false));
         }
         catch (AskTimeoutException e)
         {

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -74,23 +75,21 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
     }
 
     /// <summary>Commits the stream's cost and records the start of its output in the trace.</summary>
-    protected async Task<object> CommitStreamAsync(string? error, Amount cost, PaymentReceipt? receipt = null) =>
-        await CommitAsync(new ToolRunResult(error is null, OutputPrefix, null, error), cost, receipt).ConfigureAwait(false) is InvocationResult result
-            ? result with
-            {
-                Content = "",
-            }
-            : new Refusal(ErrorCodes.Internal, "Could not commit the stream's cost to the session.");
+    protected async Task<InvocationResult> CommitStreamAsync(string? error, Amount cost, PaymentReceipt? receipt = null) =>
+        await CommitAsync(new ToolRunResult(error is null, OutputPrefix, null, error), cost, receipt).ConfigureAwait(false) with
+        {
+            Content = "",
+        };
 }
 
 /// <summary>A streaming call to one of this peer's own tools. Involves no payment and no RPC.</summary>
 internal sealed class LocalToolStream(InvocationServices services, ToolCommands.Stream command, string requestId, string name, IActorRef replyTo)
     : ToolStreamCall(services, command, requestId, replyTo)
 {
-    protected override async Task ExecuteAsync(Action<object> respond, CancellationToken deadline, CancellationToken stopping) =>
+    protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping) =>
         respond(await RunAsync(deadline).ConfigureAwait(false));
 
-    private async Task<object> RunAsync(CancellationToken deadline)
+    private async Task<Reply<InvocationResult>> RunAsync(CancellationToken deadline)
     {
         try
         {

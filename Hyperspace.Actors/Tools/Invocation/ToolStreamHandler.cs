@@ -5,6 +5,7 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
@@ -161,7 +162,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
 
         switch (await AcceptVoucherAsync(stream.ChannelId, new(call.Caller.ToString()), payment.Voucher).ConfigureAwait(false))
         {
-            case VoucherAccepted accepted:
+            case { Value: VoucherAccepted accepted }:
                 stream.Allowance.Raise(ToClampedAmount(payment.LimitMicro, accepted.Accepted.Currency));
                 yield return new VoucherPaymentReply
                 {
@@ -175,7 +176,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
                     },
                 }.ToByteArray();
                 break;
-            case VoucherRefused refused:
+            case { Value: VoucherRefused refused }:
                 yield return new VoucherPaymentReply
                 {
                     RefusedCode = refused.Code,
@@ -183,11 +184,9 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
                     RequiredMicro = refused.Required?.MicroUnits ?? 0,
                 }.ToByteArray();
                 break;
-            case Refusal refusal:
+            case { Refusal: { } refusal }:
                 yield return new VoucherPaymentReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message }.ToByteArray();
                 break;
-            case var other:
-                throw new InvalidOperationException($"Unexpected reply from the payee channel: {other.GetType().Name}.");
         }
     }
 
@@ -317,27 +316,24 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
     private async Task<Refusal?> AdmitAsync(PayerId payer, ChannelId channelId, ToolStreamRequest request)
     {
         var reply = await AcceptVoucherAsync(channelId, payer, request.Voucher).ConfigureAwait(false);
-        if (reply is not VoucherAccepted)
+        if (reply.Value is not VoucherAccepted)
         {
-            return reply is VoucherRefused refused ? new Refusal(refused.Code, refused.Message) : (Refusal)reply;
+            return reply.Value is VoucherRefused refused ? new Refusal(refused.Code, refused.Message) : reply.Refusal;
         }
 
-        return await AskChannelAsync(new PayeeChannelCommands.Get(channelId, request.RequestId)).ConfigureAwait(false) switch
+        return await AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Get(channelId, request.RequestId)).ConfigureAwait(false) switch
         {
-            PayeeChannelView { RequestPaid: true } => new Refusal(
-                ErrorCodes.AlreadyServed,
-                "A stream with this request id was already served. Use a new request id."
-            ),
-            PayeeChannelView => null,
-            var other => (Refusal)other,
+            { Value.RequestPaid: true } => new Refusal(ErrorCodes.AlreadyServed, "A stream with this request id was already served. Use a new request id."),
+            var other => other.Refusal,
         };
     }
 
-    private Task<object> AcceptVoucherAsync(ChannelId channelId, PayerId payer, Voucher voucher) =>
-        AskChannelAsync(new PayeeChannelCommands.AddToBalance(channelId, payer, voucher));
+    private Task<Reply<IVoucherReply>> AcceptVoucherAsync(ChannelId channelId, PayerId payer, Voucher voucher) =>
+        AskChannelAsync<IVoucherReply>(new PayeeChannelCommands.AddToBalance(channelId, payer, voucher));
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be awaited.
-    private async Task<object> AskChannelAsync(IPayeeChannelMessage message)
+    private async Task<Reply<T>> AskChannelAsync<T>(IPayeeChannelMessage message)
+        where T : class
     {
         if (!registry.TryGet<ActorKeys.PayeeChannels>(out var channels))
         {
@@ -351,7 +347,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
 
         try
         {
-            return await channels.Ask<object>(message, ChannelLimits.AskTimeout).ConfigureAwait(false);
+            return Reply<T>.FromMessage(await channels.Ask<object>(message, ChannelLimits.AskTimeout).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {

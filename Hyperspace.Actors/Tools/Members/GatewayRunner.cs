@@ -28,14 +28,14 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
     /// <summary>Registers the gateway's handlers that prepare and run tools for members.</summary>
     public static void Serve(PeerCluster cluster, ToolCatalog catalog)
     {
-        cluster.Inbound.HandleUnary<Prepare>(
+        cluster.Inbound.HandleUnary<Prepare, Refusal>(
             async (request, stop) =>
                 await catalog
                     .Runners.GetRunner(request.Tool.Provider)
                     .PrepareAsync(GetDefinition(request.Tool), request.Tool.Provider.Configuration, stop)
                     .ConfigureAwait(false)
         );
-        cluster.Inbound.HandleUnary<Run>(
+        cluster.Inbound.HandleUnary<Run, Ran>(
             async (request, stop) =>
             {
                 var (started, provider, definition) = (Stopwatch.GetTimestamp(), request.Tool.Provider, GetDefinition(request.Tool));
@@ -65,10 +65,9 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
         canRunLocally?.Invoke(configuration) == true
             ? await localRunner!.PrepareAsync(definition, configuration, cancellationToken).ConfigureAwait(false)
-            : (Refusal?)
-                await cluster
-                    .Outbound.AskAsync(cluster.Gateway, new Prepare(CreateToolReference(definition, configuration)), cancellationToken)
-                    .ConfigureAwait(false);
+            : await cluster
+                .Outbound.AskAsync<Refusal>(cluster.Gateway, new Prepare(CreateToolReference(definition, configuration)), cancellationToken)
+                .ConfigureAwait(false);
 
     public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
         throw new InvalidOperationException("A cluster member can run a tool only on behalf of a caller.");
@@ -89,7 +88,7 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
         try
         {
             var run = new Run(CreateToolReference(definition, configuration), parameters, call.Key.Caller, call.Key.RequestId);
-            return ToolRunResult.FromOutcome(((Ran)(await cluster.Outbound.AskAsync(cluster.Gateway, run, cancellationToken).ConfigureAwait(false))!).Outcome);
+            return ToolRunResult.FromOutcome((await cluster.Outbound.AskAsync<Ran>(cluster.Gateway, run, cancellationToken).ConfigureAwait(false))!.Outcome);
         }
         catch (RpcException e)
         {

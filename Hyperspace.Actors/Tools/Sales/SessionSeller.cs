@@ -3,6 +3,7 @@ using System.Text;
 using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
@@ -75,7 +76,8 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
             return SaleResponses.Refused(refusal);
         }
 
-        return await ApplyAsync(credential).ConfigureAwait(false) switch
+        var reply = await ApplyAsync(credential).ConfigureAwait(false);
+        return reply.Value switch
         {
             PayeeChannelView view when view.Deposit.Currency != definition.Price.Currency => CreateChallengeResponse(
                 route,
@@ -88,12 +90,11 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
                 PaymentProblem.Insufficient(refused.Message)
             ),
             VoucherRefused refused => CreateChallengeResponse(route, PaymentProblem.NotVerified(refused.Message)),
-            Refusal { Code: ErrorCodes.ChannelNotFound or ErrorCodes.ChannelRefused } refused => CreateChallengeResponse(
+            _ when reply.Refusal is { Code: ErrorCodes.ChannelNotFound or ErrorCodes.ChannelRefused } refused => CreateChallengeResponse(
                 route,
                 PaymentProblem.NotVerified(refused.Message)
             ),
-            Refusal refused => SaleResponses.Refused(refused),
-            var other => throw new InvalidOperationException($"Unexpected reply from the payee channel: {other.GetType().Name}."),
+            _ => SaleResponses.Refused(reply.Refusal!),
         };
     }
 
@@ -101,11 +102,11 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
         SaleResponses.PaymentRequired(problem, verifier.CreateChallenges(route));
 
     /// <summary>Opens the channel from its on-chain state and applies the credential's action. Returns the updated channel or a refusal.</summary>
-    private async Task<object> ApplyAsync(SessionCredential credential)
+    private async Task<Reply<IPayeeChannelReply>> ApplyAsync(SessionCredential credential)
     {
         var opened = await AskChannelAsync(new PayeeChannelCommands.OpenOnChain(credential.ChannelId, credential.ChainId, credential.Profile.Domain))
             .ConfigureAwait(false);
-        if (opened is not PayeeChannelView view)
+        if (opened.Value is not PayeeChannelView view)
         {
             return opened;
         }
@@ -125,7 +126,9 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
                 }
             )
             .ConfigureAwait(false);
-        return done is VoucherAccepted accepted ? view with { Accepted = accepted.Accepted, Spent = accepted.Spent } : done;
+        return done.Value is VoucherAccepted accepted
+            ? new Reply<IPayeeChannelReply>(view with { Accepted = accepted.Accepted, Spent = accepted.Spent })
+            : done;
     }
 
     private SaleResponse CreateReceiptResponse(SessionCredential credential, PayeeChannelView view)
@@ -225,11 +228,13 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
     }
 
     // Ignores the request's cancellation: the voucher may already be persisted, so its outcome must be awaited.
-    private async Task<object> AskChannelAsync(IPayeeChannelMessage message)
+    private async Task<Reply<IPayeeChannelReply>> AskChannelAsync(IPayeeChannelMessage message)
     {
         try
         {
-            return await registry.Get<ActorKeys.PayeeChannels>().Ask<object>(message, ChannelLimits.AskTimeout).ConfigureAwait(false);
+            return Reply<IPayeeChannelReply>.FromMessage(
+                await registry.Get<ActorKeys.PayeeChannels>().Ask<object>(message, ChannelLimits.AskTimeout).ConfigureAwait(false)
+            );
         }
         catch (AskTimeoutException)
         {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Common;
@@ -34,7 +35,7 @@ internal sealed partial class ToolSeller
         {
             Outcome = ToolResultCache.ToPaidOutcome(call, fingerprint, charged),
         };
-        if (await AskChargesAsync(command).ConfigureAwait(false) is ChargeEnded { IsRefunded: false })
+        if (await AskChargesAsync(command).ConfigureAwait(false) is { Value: ChargeEnded { IsRefunded: false } })
         {
             return charged;
         }
@@ -46,21 +47,25 @@ internal sealed partial class ToolSeller
     /// <summary>Persists the outcome of a run, retrying long enough to outlast a journal outage. A charge that is not recorded as served is refunded.</summary>
     private async Task PersistOutcomeAsync(IChargeMessage command)
     {
-        for (var attempts = 0; attempts < MaxPersistAttempts && await AskChargesAsync(command).ConfigureAwait(false) is null or Refusal; attempts++)
+        for (
+            var attempts = 0;
+            attempts < MaxPersistAttempts && await AskChargesAsync(command).ConfigureAwait(false) is { IsRefused: true, IsUnexpected: false };
+            attempts++
+        )
         {
             await Task.Delay(PersistRetryDelay, time).ConfigureAwait(false);
         }
     }
 
-    private async Task<object?> AskChargesAsync(IChargeMessage command)
+    private async Task<Reply<IChargeReply>> AskChargesAsync(IChargeMessage command)
     {
         try
         {
-            return await registry.Get<ActorKeys.Charges>().Ask<object>(command, AcceptTimeout).ConfigureAwait(false);
+            return Reply<IChargeReply>.FromMessageOrRefuse(await registry.Get<ActorKeys.Charges>().Ask<object>(command, AcceptTimeout).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {
-            return null;
+            return new Refusal(ErrorCodes.Timeout, "The request to record the charge timed out.");
         }
     }
 }

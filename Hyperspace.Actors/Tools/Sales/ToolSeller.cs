@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
@@ -130,18 +131,19 @@ internal sealed partial class ToolSeller(
 
         return await AcceptChargeAsync(charge, definition.Name, fingerprint, request.IdempotencyKeys is [var key] ? key : null).ConfigureAwait(false) switch
         {
-            ChargeAccepted { WasRefunded: true } when results.Find(call, fingerprint).Outcome is null => CreateChallengeResponse(
+            { Value.WasRefunded: true } when results.Find(call, fingerprint).Outcome is null => CreateChallengeResponse(
                 PaymentProblem.NotVerified("This payment was refunded after a failed call and cannot be reused. Respond to a new payment challenge."),
                 SaleResponses.CreateRefundHeader(charge)
             ),
-            ChargeAccepted accepted => await RunAsync(tool, request.Parameters, fingerprint, charge, accepted, cancellationToken).ConfigureAwait(false),
-            Refusal { Code: ErrorCodes.PaymentInsufficient } refusal => CreateChallengeResponse(PaymentProblem.Insufficient(refusal.Message)),
-            Refusal { Code: ErrorCodes.PayerOwes or ErrorCodes.InvalidAmount } refusal => CreateChallengeResponse(PaymentProblem.NotVerified(refusal.Message)),
-            Refusal { Code: ErrorCodes.Conflict } refusal when request.IdempotencyKeys.Count == 0 => CreateChallengeResponse(
+            { Value: { } accepted } => await RunAsync(tool, request.Parameters, fingerprint, charge, accepted, cancellationToken).ConfigureAwait(false),
+            { Refusal: { Code: ErrorCodes.PaymentInsufficient } refusal } => CreateChallengeResponse(PaymentProblem.Insufficient(refusal.Message)),
+            { Refusal: { Code: ErrorCodes.PayerOwes or ErrorCodes.InvalidAmount } refusal } => CreateChallengeResponse(
                 PaymentProblem.NotVerified(refusal.Message)
             ),
-            Refusal refusal => SaleResponses.Refused(refusal),
-            var other => throw new InvalidOperationException($"Unexpected reply from the charges actor: {other.GetType().Name}."),
+            { Refusal: { Code: ErrorCodes.Conflict } refusal } when request.IdempotencyKeys.Count == 0 => CreateChallengeResponse(
+                PaymentProblem.NotVerified(refusal.Message)
+            ),
+            var refused => SaleResponses.Refused(refused.Refusal!),
         };
 
         async ValueTask<SaleResponse?> ValidateAsync() =>
@@ -180,7 +182,7 @@ internal sealed partial class ToolSeller(
     }
 
     // Ignores the request's cancellation: the payment may already be persisted, so its outcome must be awaited.
-    private async Task<object> AcceptChargeAsync(VerifiedCharge charge, string tool, string fingerprint, string? idempotencyKey)
+    private async Task<Reply<ChargeAccepted>> AcceptChargeAsync(VerifiedCharge charge, string tool, string fingerprint, string? idempotencyKey)
     {
         var authorization = charge.Authorization;
         try
@@ -193,7 +195,7 @@ internal sealed partial class ToolSeller(
                 IsSecret = charge.Protocol == PaymentProtocol.Mpp,
                 Tool = tool,
             };
-            return await registry.Get<ActorKeys.Charges>().Ask<object>(accept, AcceptTimeout).ConfigureAwait(false);
+            return Reply<ChargeAccepted>.FromMessage(await registry.Get<ActorKeys.Charges>().Ask<object>(accept, AcceptTimeout).ConfigureAwait(false));
         }
         catch (IOException)
         {

@@ -18,7 +18,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry)
         object reply;
         try
         {
-            reply = await actor.AskEntityAsync(message, timeout ?? DefaultTimeout, cancellationToken);
+            reply = (await actor.AskEntityAsync<object>(message, timeout ?? DefaultTimeout, cancellationToken: cancellationToken)).ToMessage();
         }
         catch (AskTimeoutException)
         {
