@@ -62,7 +62,7 @@ public partial class ArchitectureTests
         [
             .. from type in new ArchLoader().LoadAssemblies(typeof(PeerOptions).Assembly, typeof(PeerProcess).Assembly).Build().Types
             from dependency in type.Dependencies
-                // ArchUnitNET merges the type parameters of unrelated generic methods, which would show dependencies that do not exist.
+            // ArchUnitNET merges the type parameters of unrelated generic methods, which would show dependencies that do not exist.
             where !dependency.Target.IsGenericParameter
             select (type.Namespace?.FullName ?? "", dependency.Target.Namespace?.FullName ?? ""),
         ]

@@ -81,7 +81,9 @@ internal sealed class ApiClient : IDisposable
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CommandException($"The peer at {_http.BaseAddress} did not respond to {method} within {_http.Timeout.TotalMinutes:0.##} min. Check the peer's log.");
+            throw new CommandException(
+                $"The peer at {_http.BaseAddress} did not respond to {method} within {_http.Timeout.TotalMinutes:0.##} min. Check the peer's log."
+            );
         }
 
         return reply?["error"] is { } error

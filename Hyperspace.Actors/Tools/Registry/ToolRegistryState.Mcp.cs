@@ -168,7 +168,8 @@ internal sealed partial record ToolRegistryState
         var exact = name.Length <= ToolValidation.MaxNameLength && ToolValidation.IsValidName(tool);
         return exact
             ? name
-            : $"{name[..Math.Min(name.Length, ToolValidation.MaxNameLength - 9)]}-" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool)))[..8];
+            : $"{name[..Math.Min(name.Length, ToolValidation.MaxNameLength - 9)]}-"
+                + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool)))[..8];
     }
 
     private string FindUnusedPrefix(string serverName)

@@ -20,7 +20,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
     private static readonly Question[] QuestionsOfC =
     [
         new("On which port does the local API of a peer listen when nobody says otherwise?", "7420"),
-        new("How many bytes may a signed envelope have at most before its body must be fetched by hash?", "524288"),
+        new("How many bytes may a signed envelope have at most before its body must be fetched by hash?", "524,288"),
         new("Which protocol id do direct calls between two peers use on a libp2p stream?", "/hyperspace/rpc/1.0.0"),
     ];
 
