@@ -21,18 +21,20 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors;
 
 /// <summary>
-/// Extension methods that host a cluster member: a follower process that handles a share of the peer's sessions, channels and inbound calls (ADR-0060).
+/// Extension methods that host a cluster member (ADR-0060). A member is a follower process that handles a share of the peer's sessions, channels and inbound
+/// calls.
 /// </summary>
 public static class ClusterMemberExtensions
 {
     /// <summary>
-    /// A digest that identifies this build. A member must have the same digest as its gateway, because cluster messages are compatible only within one build.
+    /// A digest that identifies this build. A cluster member must have the same digest as the leader, because cluster messages are compatible only within one
+    /// build.
     /// </summary>
     public static string BuildDigest { get; } = Digest($"{typeof(PeerOptions).Module.ModuleVersionId} {typeof(Refusal).Module.ModuleVersionId}");
 
     /// <summary>
-    /// Returns a digest of the settings that affect channels and calls. A member must have the same digest as its gateway, so that a buyer gets the same terms
-    /// from every process.
+    /// Returns a digest of the settings that affect channels and calls. A cluster member must have the same digest as the leader, so that every process offers
+    /// a buyer the same terms.
     /// </summary>
     public static string GetSettingsDigest(PeerOptions options) =>
         Digest(
@@ -63,8 +65,8 @@ public static class ClusterMemberExtensions
         );
 
     /// <summary>
-    /// Adds a cluster member to a host that has logging configured. <paramref name="options"/> must specify the member's address, the gateway's address, and
-    /// the database with the gateway's term. The actor system terminates when the member leaves the cluster.
+    /// Adds a cluster member to a host. The host must already have logging configured. <paramref name="options"/> must specify the member's address, the
+    /// leader's address, the database and the leader's election term. The actor system terminates when the member leaves the cluster.
     /// </summary>
     public static IServiceCollection AddHyperspaceMember(this IServiceCollection services, PeerOptions options)
     {
@@ -86,7 +88,7 @@ public static class ClusterMemberExtensions
         );
     }
 
-    /// <summary>Joins the member to its gateway's cluster. Call this after the host has started.</summary>
+    /// <summary>Joins this process to the leader's cluster. Call this after the host has started.</summary>
     /// <exception cref="TimeoutException">The gateway did not accept the member in time.</exception>
     /// <exception cref="ActorNotFoundException">The gateway is unreachable.</exception>
     /// <exception cref="OperationCanceledException">The member terminated before it joined.</exception>

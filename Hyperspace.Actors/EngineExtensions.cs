@@ -16,18 +16,19 @@ using LogLevel = Akka.Event.LogLevel;
 
 namespace Hyperspace.Actors;
 
-/// <summary>Extension methods that configure the Akka.NET engine on which all primitives run.</summary>
+/// <summary>Extension methods that configure the Akka.NET actor system on which all of a peer's features run.</summary>
 public static class EngineExtensions
 {
     /// <summary>
-    /// Returns the name of a peer's actor system. In a cluster the name includes the term, so that a process from an earlier term cannot join.
+    /// Returns the name of a peer's actor system. In a cluster, the name includes the leader's election term, so that a process from an earlier term cannot
+    /// join.
     /// </summary>
     public static string GetSystemName(PeerOptions options) =>
         options is { Cluster: not null, Database.Term: var term } ? string.Create(CultureInfo.InvariantCulture, $"hyperspace-{term}") : "hyperspace";
 
     /// <summary>
     /// Configures the two <see cref="Journals"/> and restricts serialization to known types. If <see cref="PeerOptions.Cluster"/> is set, the process is part
-    /// of a cluster: a member if <see cref="PeerOptions.Gateway"/> is also set, and otherwise the gateway.
+    /// of a cluster. It joins as a member if <see cref="PeerOptions.Gateway"/> is also set, and otherwise starts the cluster as its leader.
     /// </summary>
     public static AkkaConfigurationBuilder WithHyperspaceEngine(this AkkaConfigurationBuilder builder, PeerOptions options, ILoggerFactory loggerFactory) =>
         builder

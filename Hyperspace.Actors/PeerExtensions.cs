@@ -33,7 +33,9 @@ namespace Hyperspace.Actors;
 /// <summary>Extension methods that register all components of a peer in dependency order.</summary>
 public static class PeerExtensions
 {
-    /// <summary>Adds a peer (identity, network, engine and all primitives) to a host that has logging configured.</summary>
+    /// <summary>
+    /// Adds a complete peer to a host: its identity, network stack, actor system and all features. The host must already have logging configured.
+    /// </summary>
     public static IServiceCollection AddHyperspacePeer(this IServiceCollection services, PeerOptions options)
     {
         services.TryAddSingleton(TimeProvider.System);

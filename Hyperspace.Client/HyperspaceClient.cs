@@ -22,8 +22,8 @@ public sealed record HyperspaceClientOptions
     public string Command { get; init; } = "hyperspace";
 
     /// <summary>
-    /// The folder that the peer's local tools may read when a call does not specify a folder, or null to use the peer's open folders. Defaults to the result of
-    /// <see cref="WorkingFolder"/>.
+    /// The folder that the peer's local tools may read when a call does not specify one. If null, the tools use the folders that the peer is configured to
+    /// allow. Defaults to the result of <see cref="WorkingFolder"/>.
     /// </summary>
     public string? Folder { get; init; } = WorkingFolder(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
 
@@ -31,8 +31,8 @@ public sealed record HyperspaceClientOptions
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(11);
 
     /// <summary>
-    /// Returns the working directory as the folder that tools may read. Returns null for the home directory and its ancestors, because they contain all of the
-    /// user's files.
+    /// Returns the working directory if tools can safely be allowed to read it. Returns null if it is the home directory or one of its ancestors, because these
+    /// contain all of the user's files.
     /// </summary>
     /// <param name="current">The working directory.</param>
     /// <param name="home">The home directory.</param>
@@ -40,8 +40,8 @@ public sealed record HyperspaceClientOptions
 }
 
 /// <summary>
-/// A client for the peer that runs on this machine. The client reconnects after the peer restarts, and retries an interrupted call only if the call cannot be
-/// executed or paid twice. This type is thread-safe.
+/// A client for the peer that runs on this machine. The client reconnects after the peer restarts. It retries an interrupted call only if there is no risk of
+/// executing or paying for the call twice. This type is thread-safe.
 /// </summary>
 public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
 {

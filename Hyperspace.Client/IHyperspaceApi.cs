@@ -2,7 +2,7 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Client;
 
-/// <summary>The local API of a peer. Each method has a request record, whose type determines the result type.</summary>
+/// <summary>The local API of a peer. Each API method is represented by a request record. The type of the record determines the type of the result.</summary>
 public interface IHyperspaceApi
 {
     /// <summary>Calls an API method and returns its result.</summary>

@@ -45,7 +45,7 @@ public static class ErrorCodes
     /// <summary>The voucher exceeds the channel's deposit or the credit limit.</summary>
     public const string PaymentOverDeposit = "PAYMENT_OVER_DEPOSIT";
 
-    /// <summary>Earlier authorizations signed by the payer could not be settled.</summary>
+    /// <summary>The payer's earlier payments could not be settled on chain, so the payer still owes that amount.</summary>
     public const string PayerOwes = "PAYER_OWES";
 
     /// <summary>The channel is closed or is unknown to the payee.</summary>
@@ -66,7 +66,7 @@ public static class ErrorCodes
     /// <summary>A concurrency limit or rate limit was exceeded.</summary>
     public const string RateLimited = "RATE_LIMITED";
 
-    /// <summary>The operation is not permitted, for example by the guard's allow and deny lists.</summary>
+    /// <summary>The operation is not permitted, for example because of this peer's allow and deny lists.</summary>
     public const string OperationDenied = "OPERATION_DENIED";
 
     /// <summary>The same operation failed too many times in a row with the same input.</summary>
@@ -75,10 +75,10 @@ public static class ErrorCodes
     /// <summary>A value exceeds its size limit, in bytes or items.</summary>
     public const string TooLarge = "TOO_LARGE";
 
-    /// <summary>An envelope is unsigned, has an invalid signature, has expired, was replayed, or has the wrong type.</summary>
+    /// <summary>A signed message (envelope) was rejected. Its signature is missing or invalid, or it has expired, was replayed or has the wrong type.</summary>
     public const string BadEnvelope = "BAD_ENVELOPE";
 
-    /// <summary>The bridge could not start or reach an MCP server, or could not call an A2A agent.</summary>
+    /// <summary>This peer could not start or reach an MCP server, or could not call an A2A agent.</summary>
     public const string BridgeFailed = "BRIDGE_FAILED";
 
     /// <summary>An MCP server is still starting. Retry after a short delay.</summary>

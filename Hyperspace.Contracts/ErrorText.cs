@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Hyperspace.Contracts;
 
 /// <summary>
-/// Formats and parses <c>CODE: message</c>, the form of a failure in journals, on the wire and in API results. Use it only at those boundaries, and pass a
-/// <see cref="Refusal"/> everywhere else.
+/// Formats and parses error strings of the form <c>CODE: message</c>. Failures take this form in journals, on the wire and in API results. Use the strings only
+/// in those places, and pass a <see cref="Refusal"/> everywhere else.
 /// </summary>
 public static class ErrorText
 {
@@ -17,16 +17,21 @@ public static class ErrorText
     /// <summary>Formats a refusal as <c>CODE: message</c>, or as the message alone if its code is empty.</summary>
     public static string ToErrorText(this Refusal refusal) => Format(refusal.Code, refusal.Message);
 
-    /// <summary>Parses error text. Another peer may send text without a code, which gets an empty code. Formatting the result returns the same text.</summary>
+    /// <summary>
+    /// Parses a <c>CODE: message</c> string into a refusal. If the string has no code, as can happen with errors from other peers, the refusal's code is empty.
+    /// Formatting the refusal reproduces the original string.
+    /// </summary>
     public static Refusal Parse(string text) =>
         GetCode(text) is { Length: > 0 } code && text.Length > code.Length
             ? new Refusal(code, text[(code.Length + Separator.Length)..])
             : new Refusal("", text);
 
-    /// <summary>Returns whether error text starts with a code. Errors that agents report may omit the separator.</summary>
+    /// <summary>Returns whether an error string starts with the given code. The colon after the code is not required, because agents may omit it.</summary>
     public static bool HasCode(string? text, string code) => text?.StartsWith(code, StringComparison.Ordinal) == true;
 
-    /// <summary>Returns the code of error text, or an empty string if there is no code. Also accepts a code without a message.</summary>
+    /// <summary>
+    /// Returns the code at the start of an error string, or an empty string if there is no code. The error string may be a code without a message.
+    /// </summary>
     public static string GetCode(string text) =>
         text.AsSpan().IndexOfAnyExcept(CodeCharacters) switch
         {

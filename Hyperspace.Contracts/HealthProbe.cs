@@ -1,8 +1,8 @@
 namespace Hyperspace.Contracts;
 
 /// <summary>
-/// Checks the health of an actor. The actor replies with <see cref="HealthProbeResult"/>, or with a <see cref="Refusal"/> while it restarts. A stuck actor does
-/// not reply.
+/// A message that checks the health of an actor. The actor replies with <see cref="HealthProbeResult"/>, or with a <see cref="Refusal"/> while it restarts. A
+/// stuck actor does not reply.
 /// </summary>
 public sealed record HealthProbe;
 

@@ -18,10 +18,10 @@ public static class Topics
     /// <summary>The topic for votes on search results.</summary>
     public const string MatrixFeedback = "hyperspace/matrix/feedback";
 
-    /// <summary>The topic for each peer's aggregated outcomes from its own votes and runs.</summary>
+    /// <summary>The topic on which each peer publishes statistics for search ranking, aggregated from its own votes and runs.</summary>
     public const string MatrixModel = "hyperspace/matrix/model";
 
-    /// <summary>The topic on which peers announce that they store vnodes of the distributed memory, and which data they have.</summary>
+    /// <summary>The topic on which peers announce that they store partitions (vnodes) of the distributed memory, and which data they have.</summary>
     public const string Memory = "hyperspace/crdt/sync/memory";
 
     /// <summary>The prefix of the topics on which tasks are offered.</summary>
@@ -39,7 +39,7 @@ public static class Topics
     /// <summary>Returns the topic for ratings of a peer.</summary>
     public static string ReputationFor(string peerId) => $"{Reputation}/{peerId}";
 
-    /// <summary>Returns the settlement topic of a round.</summary>
+    /// <summary>Returns the topic for the settlements of one settlement period (round).</summary>
     public static string SettlementsFor(string round) => $"{Settlements}/{round}";
 }
 
@@ -146,7 +146,10 @@ public static class RpcMethods
     /// <summary>Checks which memory records a replica is missing. Unary: <c>MemoryMissingRequest</c> → <c>MemoryMissingReply</c>.</summary>
     public const string MemoryMissing = "memory.missing";
 
-    /// <summary>Synchronizes a vnode, whose number is the set name. Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>.</summary>
+    /// <summary>
+    /// Synchronizes one partition (vnode) of the distributed memory. The request's set name is the partition number. Unary: <c>SetSyncRequest</c> →
+    /// <c>SetSyncReply</c>.
+    /// </summary>
     public const string MemorySync = "memory.sync";
 
     /// <summary>Returns the caller's own memory records. Unary: <c>MemoryOwnRequest</c> → <c>MemoryOwnReply</c>.</summary>
@@ -155,7 +158,9 @@ public static class RpcMethods
     /// <summary>Searches a replica's notes. Unary: <c>MemoryRecallRequest</c> → <c>MemoryRecallReply</c>.</summary>
     public const string MemoryRecall = "memory.recall";
 
-    /// <summary>Returns a peer's replica announcement. Unary: empty → <c>Envelope</c> that contains a <c>MemoryHolder</c>.</summary>
+    /// <summary>
+    /// Returns a peer's announcement that it stores part of the distributed memory. Unary: empty → <c>Envelope</c> that contains a <c>MemoryHolder</c>.
+    /// </summary>
     public const string MemoryHolder = "memory.holder";
 
     /// <summary>Bids on an offered task. Unary: <c>TaskBid</c> → empty.</summary>
@@ -167,6 +172,6 @@ public static class RpcMethods
     /// <summary>Cancels a task. Unary: <c>TaskCancel</c> → empty.</summary>
     public const string TaskCancel = "task.cancel";
 
-    /// <summary>Synchronizes matrix records. Unary: <c>MatrixSyncRequest</c> → <c>MatrixSyncReply</c>.</summary>
+    /// <summary>Synchronizes the records that peers share to rank search results. Unary: <c>MatrixSyncRequest</c> → <c>MatrixSyncReply</c>.</summary>
     public const string MatrixSync = "matrix.sync";
 }

@@ -13,7 +13,9 @@ public delegate Task StreamHandler(IPeerStream stream, CancellationToken cancell
 /// <param name="AgentVersion">The Identify agentVersion, or null if unknown.</param>
 public sealed record PeerRecord(PeerId Peer, IReadOnlyList<Multiaddr> Addresses, IReadOnlyList<string> Protocols, string? AgentVersion)
 {
-    /// <summary>The peer's latest signed peer record (an envelope, RFC 0002 and 0003), which can be forwarded to other peers.</summary>
+    /// <summary>
+    /// The latest signed peer record of the peer, in its signed envelope (libp2p RFC 0002 and 0003). The envelope can be forwarded to other peers.
+    /// </summary>
     public byte[]? SignedRecord { get; init; }
 }
 
@@ -21,8 +23,9 @@ public sealed record PeerRecord(PeerId Peer, IReadOnlyList<Multiaddr> Addresses,
 public interface ISwitchObserver
 {
     /// <summary>
-    /// Called when the first connection to a peer is established and Identify has reported its protocols. If Identify times out (30 s by default), the peer is
-    /// reported with the data already known, which may include no protocols. If it identifies itself later, <see cref="PeerUpdated"/> is called.
+    /// Called when the first connection to a peer is established and the peer has reported its protocols through Identify. If Identify times out (30 s by
+    /// default), this method is still called, but the peer's protocol list may be empty. If the peer completes Identify later, <see cref="PeerUpdated"/> is
+    /// called.
     /// </summary>
     void PeerIdentified(PeerRecord peer);
 
@@ -43,22 +46,24 @@ public interface ISwitch
     PeerId LocalPeer { get; }
 
     /// <summary>
-    /// The addresses that this peer advertises, without <c>/p2p</c>. The listen addresses come first, with their bound ports, followed by any additional
-    /// announce addresses.
+    /// The addresses that this peer advertises, without the <c>/p2p</c> suffix. The listen addresses come first, with the ports that were actually bound. Any
+    /// additional addresses to announce follow them.
     /// </summary>
     IReadOnlyList<Multiaddr> ListenAddresses { get; }
 
-    /// <summary>The peers with at least one open connection that is not limited by a relay.</summary>
+    /// <summary>The peers with at least one open connection. Relayed connections with a data or time limit do not count.</summary>
     IReadOnlyCollection<PeerId> ConnectedPeers { get; }
 
     /// <summary>
-    /// Registers a handler for <paramref name="protocol"/>. Concurrent streams from one peer beyond <paramref name="maxInboundPerPeer"/> are rejected.
+    /// Registers a handler for <paramref name="protocol"/>. Each peer may have up to <paramref name="maxInboundPerPeer"/> streams open at a time, and further
+    /// streams are rejected.
     /// </summary>
     void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer = 32);
 
     /// <summary>
     /// Registers a handler like <see cref="Handle(string, StreamHandler, int)"/>. If <paramref name="runOnLimited"/> is true, the protocol is also served on
-    /// limited connections, where other protocols are rejected. A relay caps such connections in bytes and duration, commonly at 128 KiB and two minutes.
+    /// limited connections, which otherwise reject it. A limited connection goes through a relay that caps its data and duration, commonly at 128 KiB and two
+    /// minutes.
     /// </summary>
     void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer, bool runOnLimited) => Handle(protocol, handler, maxInboundPerPeer);
 
@@ -92,7 +97,8 @@ public interface ISwitch
     void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses);
 
     /// <summary>
-    /// Returns whether at least one open connection to <paramref name="peer"/> is outbound. GossipSub keeps some outbound peers in every mesh.
+    /// Returns whether this peer dialed at least one of its open connections to <paramref name="peer"/>. GossipSub uses this to keep some outbound peers in
+    /// every mesh.
     /// </summary>
     bool HasDialed(PeerId peer) => false;
 
@@ -103,12 +109,14 @@ public interface ISwitch
     IReadOnlyList<IPAddress> GetRemoteIps(PeerId peer) => [];
 
     /// <summary>
-    /// Sets the value of a tag on a peer (go-libp2p: TagPeer). When there are too many connections, peers with the lowest sum of tag values are disconnected
-    /// first. A value of 0 removes the tag.
+    /// Sets a named score, called a tag, on a peer (go-libp2p: TagPeer). When there are too many connections, the peers whose tags have the lowest total are
+    /// disconnected first. A value of 0 removes the tag.
     /// </summary>
     void Tag(PeerId peer, string tag, int value) { }
 
-    /// <summary>Adds or removes a protection tag. Connections to a peer with at least one protection tag are never trimmed.</summary>
+    /// <summary>
+    /// Adds or removes a protection tag on a peer. A peer with at least one protection tag is never disconnected to reduce the number of connections.
+    /// </summary>
     void Protect(PeerId peer, string tag, bool isProtected) { }
 
     /// <summary>Returns the peer store entry for a peer, or null if the peer is unknown.</summary>

@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// A rate limiter with one token bucket per key. The burst size equals the per-minute rate. The number of keys is bounded: fully refilled buckets are evicted,
-/// and a new key is rejected if no bucket can be evicted. This type is not thread-safe.
+/// A rate limiter with one token bucket per key. The burst size equals the per-minute rate. When the limit on keys is reached, buckets that have fully refilled
+/// are evicted to make room. If there are none, requests for new keys are rejected. This type is not thread-safe.
 /// </summary>
 /// <param name="perMinute">The maximum number of requests per key per minute.</param>
 /// <param name="maxKeys">The maximum number of keys to track.</param>

@@ -1,7 +1,7 @@
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// Rate-limits one kind of log line so that remote peers cannot flood the log. After an initial burst, one line is allowed per interval, and it reports how
+/// Rate-limits one kind of log line so that remote peers cannot flood the log. After an initial burst, one line is allowed per interval. That line reports how
 /// many lines were suppressed. This type is thread-safe.
 /// </summary>
 /// <param name="time">The time provider.</param>

@@ -2,29 +2,34 @@ using System.Diagnostics;
 
 namespace Hyperspace.Libp2p;
 
-/// <summary>Propagates traces with the W3C <c>traceparent</c> only. Baggage and trace state received from other parties are never forwarded.</summary>
+/// <summary>
+/// Propagates traces between processes using only the W3C <c>traceparent</c> field. Baggage and trace state received from other parties are never forwarded.
+/// </summary>
 public static class TraceContext
 {
     /// <summary>The name of the <c>traceparent</c> field in headers and in other protocols' metadata.</summary>
     public const string Field = "traceparent";
 
     /// <summary>
-    /// The <c>traceparent</c> of the current activity, or null if neither this process nor the caller records it. A process with tracing enabled also
-    /// propagates unsampled contexts, so that downstream peers skip them too.
+    /// The <c>traceparent</c> of the current activity, or null if neither this process nor its caller is recording the trace. If tracing is enabled in this
+    /// process, a value is returned even for a trace that was not sampled. Downstream peers then know not to record that trace either.
     /// </summary>
     public static string? Current => Activity.Current is { IdFormat: ActivityIdFormat.W3C } now && (now.Recorded || now.Source.HasListeners()) ? now.Id : null;
 
     /// <summary>
-    /// The attributes of an activity started by a stranger's call. Such an activity has already passed a separate rate limit and does not count against
-    /// <see cref="Rate"/>.
+    /// The attributes that mark an activity as started by an outside caller, such as a remote peer. Outside calls have their own rate limit for tracing, so
+    /// such an activity does not count against <see cref="Rate"/>.
     /// </summary>
     public static IReadOnlyList<KeyValuePair<string, object?>> StrangerCallTags { get; } = [new("hyperspace.caller", "outside")];
 
-    /// <summary>The rate limiter of this process's sampler, or null if unknown. When null, the sampler is consulted for every activity.</summary>
+    /// <summary>
+    /// The rate limiter that this process's trace sampler uses, or null if it is unknown. If it is null, the sampler is consulted for every activity.
+    /// </summary>
     public static TraceRateLimiter? Rate { get; set; }
 
     /// <summary>
-    /// Returns false if a trace started now would not be recorded. Call this first, because an activity is allocated even if the sampler drops it.
+    /// Returns false if a trace started now would not be recorded. Call this before starting an activity, because the activity is allocated even if the sampler
+    /// drops it.
     /// </summary>
     public static bool CanStartTrace(ActivitySource source)
     {
@@ -43,8 +48,8 @@ public static class TraceContext
             : null;
 
     /// <summary>
-    /// Starts an activity under a parent context that arrived over the network or through an actor, where the current activity does not flow. If the source has
-    /// no listeners, the activity records nothing but still propagates the trace.
+    /// Starts an activity with an explicit parent context. Use this when the parent arrived over the network or in an actor message, because the current
+    /// activity is not carried along in those cases. If the source has no listeners, the activity records nothing but still propagates the trace.
     /// </summary>
     /// <param name="source">The activity source.</param>
     /// <param name="name">The activity name.</param>

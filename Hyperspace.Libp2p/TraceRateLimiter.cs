@@ -8,13 +8,14 @@ public sealed class TraceRateLimiter(TimeProvider time)
     public const int Burst = 600;
 
     /// <summary>
-    /// The number of tokens added per <see cref="Interval"/>. This is half of the rate that a provider records per caller, which leaves capacity for traces
-    /// that agents start.
+    /// The number of tokens added per <see cref="Interval"/>. The resulting rate is half the rate at which a remote peer traces the calls of one caller. The
+    /// other half remains available for traces that agents start themselves.
     /// </summary>
     public const int PerInterval = 10;
 
     /// <summary>
-    /// The refill interval. Tokens are added in batches, because a single token would be as likely to start a trace in the middle of a call as at its request.
+    /// The interval at which tokens are added, in batches. If tokens were added one at a time, a trace would be as likely to start in the middle of a call as
+    /// at its beginning.
     /// </summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(20);
 

@@ -11,8 +11,9 @@ using Hyperspace.Contracts.Chain;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// Submits this peer's transactions to the configured chains, with one actor for the peer's wallet. For each chain with pending transactions, the actor repeats
-/// a round: query the node, decide, persist, and send. Chains are polled independently, so a slow node does not delay the other chains.
+/// Submits this peer's blockchain transactions. A single instance handles the peer's wallet on all configured chains. While a chain has pending transactions,
+/// the actor repeatedly queries the chain's node, persists any changes and sends the transactions that are due. Chains are polled independently, so a slow node
+/// does not delay the other chains.
 /// </summary>
 internal sealed class ChainActor : JournaledActor, IWithTimers
 {

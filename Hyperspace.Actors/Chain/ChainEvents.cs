@@ -2,7 +2,9 @@ using System.Numerics;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>A persisted event of a transaction intent, which is this peer's request to execute a transaction exactly once.</summary>
+/// <summary>
+/// A persisted event that records the progress of a transaction intent. An intent is this peer's request to execute a transaction exactly once.
+/// </summary>
 internal interface IChainEvent
 {
     /// <summary>The ID of the intent.</summary>
@@ -12,12 +14,12 @@ internal interface IChainEvent
 /// <summary>The persisted events of <see cref="ChainState"/>.</summary>
 internal static class ChainEvents
 {
-    /// <summary>A transaction intent was submitted. Nothing has been signed or sent yet.</summary>
+    /// <summary>An event that records a new request to execute a transaction. Nothing has been signed or sent yet.</summary>
     internal sealed record Submitted(string IntentId, ulong ChainId, ReadOnlyMemory<byte> To, ReadOnlyMemory<byte> Data, DateTimeOffset At) : IChainEvent;
 
     /// <summary>
-    /// A transaction was signed for an intent and can now be sent. Every resend uses the same bytes. A replacement transaction has the same sender and nonce
-    /// with higher fees, so at most one transaction per intent is executed.
+    /// An event that records that a transaction was signed and can now be sent. Every resend uses the same bytes. The transaction may later be replaced by one
+    /// with higher fees. A replacement has the same sender and nonce, so at most one of the two is executed.
     /// </summary>
     internal sealed record Signed(
         string IntentId,
@@ -31,7 +33,7 @@ internal static class ChainEvents
         DateTimeOffset At
     ) : IChainEvent;
 
-    /// <summary>One of an intent's transactions was executed and has the required number of confirmations.</summary>
+    /// <summary>An event that records that a transaction, or one of its replacements, was executed and has the required number of confirmations.</summary>
     internal sealed record Executed(
         string IntentId,
         ReadOnlyMemory<byte> Hash,
@@ -43,6 +45,9 @@ internal static class ChainEvents
         DateTimeOffset At
     ) : IChainEvent;
 
-    /// <summary>An intent will never be executed, because the contract reverts the call or another program used its nonce.</summary>
+    /// <summary>
+    /// An event that records that a requested transaction will never be executed. Either the contract reverts the call, or another program has used the
+    /// transaction's nonce.
+    /// </summary>
     internal sealed record Rejected(string IntentId, string Reason, DateTimeOffset At) : IChainEvent;
 }

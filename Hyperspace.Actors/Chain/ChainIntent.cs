@@ -25,8 +25,8 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
     public DateTimeOffset? SentAt { get; init; }
 
     /// <summary>
-    /// The block number at which the intent's nonce was first seen to be used by a foreign transaction, or null if there is no conflict. This value is not
-    /// persisted.
+    /// The block number at which this peer first saw that an unknown transaction had used the intent's nonce. Null if there is no such conflict. This value is
+    /// not persisted.
     /// </summary>
     public ulong? NonceConflictSince { get; init; }
 
@@ -37,7 +37,7 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
 
     public bool IsFinal => Executed is not null || RejectionReason is not null;
 
-    /// <summary>Whether the intent is signed, and therefore possibly sent, but not final.</summary>
+    /// <summary>Whether a transaction has been signed for this intent and its result is not final yet. The transaction may already have been sent.</summary>
     public bool IsInFlight => !IsFinal && !Signed.IsEmpty;
 
     /// <summary>Whether the intent is waiting to be signed.</summary>
@@ -69,7 +69,7 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
     }
 }
 
-/// <summary>The data to request from a chain's node before the next decision.</summary>
+/// <summary>Specifies the data to request from a chain's node in order to decide which transactions to sign or send next.</summary>
 /// <param name="ChainId">The EIP-155 chain ID.</param>
 /// <param name="InFlight">The intents whose transactions may have been executed.</param>
 /// <param name="Next">The next intent to sign, or null if there is none or too many intents are in flight.</param>
@@ -104,7 +104,7 @@ internal sealed record MinedTransaction(ReadOnlyMemory<byte> Hash, EvmReceipt Re
 /// <param name="Error">The node's error, if the estimate failed for another reason.</param>
 internal sealed record GasEstimate(string IntentId, ulong? Gas, string? Revert = null, string? Error = null);
 
-/// <summary>The actions to take in response to a <see cref="ChainQueryResult"/>.</summary>
+/// <summary>The events to persist and the transactions to send in response to a <see cref="ChainQueryResult"/>.</summary>
 /// <param name="Events">The events to persist first, in a single write.</param>
 /// <param name="Send">The intents whose newest transaction is sent after the events are persisted.</param>
 /// <param name="State">The state with transient observations applied. The events are applied on top of this state.</param>
@@ -119,9 +119,11 @@ internal sealed record ChainPollingOptions
     /// <summary>The time after which an unmined transaction is resent, in case it was dropped.</summary>
     public TimeSpan ResendInterval { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>The time after which the unmined transaction with the lowest nonce is replaced by one with higher fees.</summary>
+    /// <summary>
+    /// The time to wait before an unmined transaction is replaced by one with higher fees. Only the pending transaction with the lowest nonce is replaced.
+    /// </summary>
     public TimeSpan FeeBumpDelay { get; init; } = TimeSpan.FromSeconds(45);
 
-    /// <summary>The number of blocks for which a nonce must appear to be used by a foreign transaction before the intent is rejected.</summary>
+    /// <summary>The number of blocks to wait before rejecting a pending transaction whose nonce appears to have been used by an unknown transaction.</summary>
     public ulong NonceConflictBlocks { get; init; } = 64;
 }

@@ -5,7 +5,7 @@ using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>The payments journal serialization (<c>chain_journal.proto</c>) for chain transactions.</summary>
+/// <summary>Serializes chain transaction events for the payments journal, using the schema in <c>chain_journal.proto</c>.</summary>
 internal static class ChainJournal
 {
     /// <summary>The journal format for all chain transaction events.</summary>

@@ -4,15 +4,17 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Evaluates the result of one chain poll for each in-flight intent, and signs new and replacement transactions.</summary>
+/// <summary>
+/// Uses the result of polling a chain's node to update this peer's pending transactions. Also signs new transactions and replacements with higher fees.
+/// </summary>
 internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult result, IWallet wallet, ChainPollingOptions times, DateTimeOffset now)
 {
     // More replacements would only grow the journal. The last one is resent indefinitely.
     private const int MaxReplacements = 20;
 
     /// <summary>
-    /// Evaluates an in-flight intent. Returns the event to persist (if any), whether to send the newest transaction, and the intent with updated transient
-    /// state.
+    /// Decides what to do next with a transaction intent that is signed but not final. Returns the event to persist (if any), whether to send the newest
+    /// transaction, and the intent with its in-memory fields updated.
     /// </summary>
     /// <param name="intent">The in-flight intent.</param>
     /// <param name="hasLowestNonce">

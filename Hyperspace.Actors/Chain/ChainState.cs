@@ -9,9 +9,9 @@ using Hyperspace.Contracts.Chain;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// The state of this peer's transaction intents on all chains. Each intent gets one permanent nonce, which is persisted with the signed transaction before it
-/// is sent. An intent is therefore executed at most once despite lost messages, duplicates or reorganizations. The transaction is resent until it is mined,
-/// which makes execution exactly-once.
+/// The state of this peer's transaction intents on all chains. An intent is a request to execute a transaction exactly once. Each intent gets one permanent
+/// nonce, which is persisted before the transaction is sent. This prevents a second execution, even after lost messages, duplicates or chain reorganizations.
+/// The transaction is resent until it is mined.
 /// </summary>
 internal sealed record ChainState
 {
@@ -33,7 +33,9 @@ internal sealed record ChainState
     /// <summary>Returns the intent with the specified ID, or null if there is none.</summary>
     public ChainIntent? Find(string intentId) => Intents.GetValueOrDefault(intentId);
 
-    /// <summary>Validates a submission and returns the event to persist or a refusal. Both are null if the same intent was already submitted.</summary>
+    /// <summary>
+    /// Validates a request to execute a transaction. Returns either the event to persist or a refusal. Both are null if the same request was already submitted.
+    /// </summary>
     public (ChainEvents.Submitted? Event, Refusal? Refusal) Decide(ChainCommands.Submit submit, IChains chains, DateTimeOffset now)
     {
         if (submit.IntentId.Length is 0 or > MaxIdLength)
@@ -189,7 +191,7 @@ internal sealed record ChainState
         };
 }
 
-/// <summary>The chain-related refusals that several components share.</summary>
+/// <summary>The chain-related errors that several components return.</summary>
 internal static class ChainRefusals
 {
     /// <summary>Returns the refusal for a chain that this peer is not configured for.</summary>

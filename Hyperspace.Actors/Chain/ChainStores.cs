@@ -2,7 +2,7 @@ using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Declares the persistent data of the chain primitive.</summary>
+/// <summary>Declares the persistent data that chain transactions use.</summary>
 public static class ChainStores
 {
     /// <inheritdoc cref="StoreManifest"/>

@@ -8,7 +8,10 @@ namespace Hyperspace.Actors.Chain;
 /// </summary>
 internal static class EscrowCalls
 {
-    /// <summary>The grace period between a payer's close request and its withdrawal, in seconds. The payee must claim its funds within this period.</summary>
+    /// <summary>
+    /// The time, in seconds, that a payer must wait after requesting to close a channel before it can withdraw. The payee must claim its funds within this
+    /// period.
+    /// </summary>
     public const ulong CloseGraceSeconds = 15 * 60;
 
     /// <summary>Encodes a call that opens a channel funded by the sender. The sender must have approved the deposit.</summary>
@@ -21,8 +24,8 @@ internal static class EscrowCalls
     ) => Abi.EncodeCall("open(address,address,uint128,bytes32,address)", payee.ToArray(), token.ToArray(), deposit, salt.ToArray(), authorizedSigner.ToArray());
 
     /// <summary>
-    /// Encodes a call that opens a channel funded by the signer of an authorization. The authorization must be a <c>receiveWithAuthorization</c> to the escrow
-    /// (<see cref="TransferAuthorization.ReceiveDigest"/>) with the channel ID as its nonce.
+    /// Encodes a call that opens a channel and funds it with a signed token authorization. The authorization must be a <c>receiveWithAuthorization</c> that
+    /// pays the escrow (see <see cref="TransferAuthorization.ReceiveDigest"/>). Its nonce must be the channel ID.
     /// </summary>
     public static byte[] OpenWithAuthorization(
         ReadOnlySpan<byte> payee,
@@ -53,8 +56,8 @@ internal static class EscrowCalls
         Abi.EncodeCall("topUp(bytes32,uint256)", channelId.ToArray(), additionalDeposit);
 
     /// <summary>
-    /// Encodes a <see cref="TopUp"/> that is funded by the payer's <c>receiveWithAuthorization</c> to the escrow. The authorization's nonce must be the
-    /// <see cref="TopUpNonce"/> for the salt.
+    /// Encodes a call that adds to a channel's deposit like <see cref="TopUp"/>, but funds it with a signed token authorization. The authorization must be a
+    /// <c>receiveWithAuthorization</c> from the payer to the escrow. Its nonce must be computed from the channel ID and the salt with <see cref="TopUpNonce"/>.
     /// </summary>
     public static byte[] TopUpWithAuthorization(
         ReadOnlySpan<byte> channelId,
@@ -83,8 +86,8 @@ internal static class EscrowCalls
         Abi.EncodeCall("settle(bytes32,uint128,bytes)", channelId.ToArray(), cumulative, signature.ToArray());
 
     /// <summary>
-    /// Encodes a call that settles the channel like <see cref="Settle"/> and refunds the remainder to the payer. The signature can be empty if nothing is
-    /// claimed beyond the settled amount.
+    /// Encodes a call that settles the channel like <see cref="Settle"/> and refunds the remainder to the payer. The voucher signature can be empty if the
+    /// payee claims no more than has already been settled.
     /// </summary>
     public static byte[] Close(ReadOnlySpan<byte> channelId, UInt128 cumulative, ReadOnlySpan<byte> signature) =>
         Abi.EncodeCall("close(bytes32,uint128,bytes)", channelId.ToArray(), cumulative, signature.ToArray());

@@ -3,8 +3,8 @@ using System.Numerics;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// The operations that this peer uses on a chain's RPC node. An unreachable node or an invalid response causes an <see cref="IOException"/> whose message
-/// contains no part of the node's URL. An error that the node returns causes an <see cref="EvmRpcException"/>.
+/// The operations that this peer uses on a chain's RPC node. Methods throw <see cref="IOException"/> if the node is unreachable or its response is invalid. The
+/// exception message never contains any part of the node's URL. Methods throw <see cref="EvmRpcException"/> if the node returns an error.
 /// </summary>
 internal interface IEvmNode
 {

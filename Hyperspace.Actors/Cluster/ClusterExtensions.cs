@@ -14,15 +14,15 @@ using Hyperspace.Actors.Engine;
 
 namespace Hyperspace.Actors.Cluster;
 
-/// <summary>Extension methods that make a process the gateway or a member of a cluster (ADR-0060).</summary>
+/// <summary>Extension methods that make a process the leader or a member of a cluster (ADR-0060).</summary>
 internal static class ClusterExtensions
 {
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Configures clustering and listens for the other processes over mutual TLS. A gateway founds the cluster, and the host's startup completes when the
-    /// cluster is up. A member joins by calling <see cref="JoinGatewayAsync"/>.
+    /// Configures clustering and listens for the peer's other processes over mutual TLS. In the leader process, this creates the cluster, and the host finishes
+    /// starting only when the cluster is up. Any other process joins by calling <see cref="JoinGatewayAsync"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithCluster(this AkkaConfigurationBuilder builder, ClusterEndpoint endpoint, PeerOptions options)
     {
@@ -41,7 +41,8 @@ internal static class ClusterExtensions
     }
 
     /// <summary>
-    /// Registers the gateway's actors under <paramref name="keys"/> on a started member, then joins the cluster. The member receives shards immediately.
+    /// Joins a started process to the leader's cluster. First looks up the leader's actors for <paramref name="keys"/> and adds them to the local registry.
+    /// Shards are assigned to the process as soon as it joins.
     /// </summary>
     /// <exception cref="OperationCanceledException">The actor system terminated before it joined.</exception>
     public static async Task JoinGatewayAsync(this ActorSystem system, IActorRegistry registry, params Type[] keys)

@@ -24,7 +24,7 @@ public sealed record WorkProgress(string Description, long Done, long Total, str
 
 /// <summary>
 /// Tracks the progress of long-running operations that callers may be waiting for, such as initial indexing, fetching missed records and downloading programs.
-/// An operation is listed after two seconds and logged after ten seconds.
+/// An operation appears in the progress list after two seconds, and in the log after ten seconds.
 /// </summary>
 public sealed class BackgroundWork : IExtension
 {
@@ -37,10 +37,10 @@ public sealed class BackgroundWork : IExtension
     public IReadOnlyList<WorkProgress> InProgress =>
         [.. _inProgress.Keys.Select(item => item.Progress).Where(progress => progress.Elapsed >= ListingDelay).OrderByDescending(progress => progress.Elapsed)];
 
-    /// <summary>Returns the tracker of a peer's actor system.</summary>
+    /// <summary>Returns the instance that belongs to a peer's actor system.</summary>
     public static BackgroundWork For(ActorSystem peer) => peer.WithExtension<BackgroundWork, Provider>();
 
-    /// <summary>Returns a delegate that starts tracked operations and logs their progress under a component's logger.</summary>
+    /// <summary>Returns a delegate that starts tracking an operation. The operation's progress is written to the given component's logger.</summary>
     /// <param name="peer">The peer's actor system.</param>
     /// <param name="component">The type that names the logger.</param>
     /// <param name="time">The time provider.</param>

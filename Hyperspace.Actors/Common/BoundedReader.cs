@@ -39,8 +39,8 @@ internal static class BoundedReader
     }
 
     /// <summary>
-    /// Decodes a body as browsers do. Uses the byte order mark if present, then the declared charset, then UTF-8 if the bytes are valid, and otherwise
-    /// windows-1252. Returns null if the charset is unknown.
+    /// Decodes an HTTP body as browsers do. The encoding comes from the byte order mark, or else from the declared charset. Without either, the body is decoded
+    /// as UTF-8 if it is valid UTF-8, and otherwise as windows-1252. Returns null if the charset is unknown.
     /// </summary>
     public static string? Decode(byte[] body, string? charset)
     {

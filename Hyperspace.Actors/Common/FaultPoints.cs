@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// Fault injection for crash recovery tests: named points at which the process kills itself, as with <c>kill -9</c>. Disabled unless the
-/// <c>HYPERSPACE_FAULT</c> environment variable names a file at startup. The process dies when it reaches the point named in that file, which may be written at
-/// any time.
+/// Injects crashes for recovery tests by killing the process at named points in the code, as with <c>kill -9</c>. To enable this, set the
+/// <c>HYPERSPACE_FAULT</c> environment variable to a file path before startup. A test can then write a point's name to that file at any time. The process dies
+/// when it next reaches that point.
 /// </summary>
 internal static class FaultPoints
 {
@@ -17,7 +17,7 @@ internal static class FaultPoints
     /// <summary>Whether fault points are enabled.</summary>
     public static bool IsArmed => TriggerFile is not null;
 
-    /// <summary>Kills the process if the trigger file names this point.</summary>
+    /// <summary>Kills the process if fault injection is enabled and a test has selected this point.</summary>
     public static void Hit(string point)
     {
         if (TriggerFile is not null && File.Exists(TriggerFile) && File.ReadAllText(TriggerFile) == point)

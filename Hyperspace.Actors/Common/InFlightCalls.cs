@@ -1,6 +1,8 @@
 namespace Hyperspace.Actors.Common;
 
-/// <summary>Counts in-flight calls so that a stopping process can drain them before it stops their dependencies. This type is thread-safe.</summary>
+/// <summary>
+/// Counts in-flight calls, so that a stopping process can wait for them before it stops the services that they use. This type is thread-safe.
+/// </summary>
 internal sealed class InFlightCalls
 {
     private readonly Lock _gate = new();

@@ -3,8 +3,8 @@ using System.Net;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// The status that a process publishes in the database, and the leader's status as the process last read it. Both are exchanged in the heartbeat that each
-/// process sends twice a second. This type is thread-safe.
+/// Holds this process's status and the last known status of the leader. Twice a second, a heartbeat writes this process's status to the database and reads the
+/// leader's status. This type is thread-safe.
 /// </summary>
 public sealed class ProcessStatus
 {
@@ -35,7 +35,7 @@ public sealed class ProcessStatus
         set => _leaderAddress = value;
     }
 
-    /// <summary>The number of calls from other peers that this process has served in a cluster since it started.</summary>
+    /// <summary>The number of calls from other peers that this process has served since it started. Calls are counted only in a cluster.</summary>
     public long ServedCallCount => Interlocked.Read(ref _served);
 
     /// <summary>The information needed to join the cluster that this process founded, or null if it has not founded one.</summary>
@@ -59,7 +59,9 @@ public sealed class ProcessStatus
         set => _isMember = value;
     }
 
-    /// <summary>Whether this process is a follower that is still warming up and would fail over more slowly than other followers.</summary>
+    /// <summary>
+    /// Whether this follower is still precompiling its code. Until it finishes, it would be slower than other followers to replace the leader.
+    /// </summary>
     public bool IsWarmingUp
     {
         get => _isWarmingUp;
@@ -67,7 +69,7 @@ public sealed class ProcessStatus
     }
 
     /// <summary>
-    /// The endpoint of this process's local API, which followers reach through <see cref="Address"/>, or null if this process is not the leader.
+    /// The endpoint of this process's local API, or null if this process is not the leader. Followers reach the API indirectly, through <see cref="Address"/>.
     /// </summary>
     public IPEndPoint? Api
     {

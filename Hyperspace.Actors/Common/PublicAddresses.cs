@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// Protects against server-side request forgery (SSRF) by allowing untrusted URLs to connect only to globally routable unicast addresses (RFC 6890).
+/// Protects against server-side request forgery (SSRF). Requests to untrusted URLs may connect only to globally routable unicast addresses (RFC 6890).
 /// </summary>
 public static class PublicAddresses
 {
@@ -51,15 +51,14 @@ public static class PublicAddresses
     }
 
     /// <summary>
-    /// Resolves the host and connects only to its public addresses, for use as a connect callback. Connecting to the validated addresses prevents DNS
-    /// rebinding. Redirects also go through this callback.
+    /// An HTTP connect callback that resolves the host and connects only to its public addresses. The host is not resolved again after the check, which
+    /// prevents DNS rebinding. Redirects also go through this callback.
     /// </summary>
     public static ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
         ConnectAsync(context, IsPublic, cancellationToken);
 
     /// <summary>
-    /// Connects only to public addresses, or to a loopback address if the caller named it explicitly (<c>localhost</c>, <c>127.0.0.1</c>, <c>[::1]</c>). For
-    /// use as a connect callback.
+    /// An HTTP connect callback that allows only public addresses and explicitly named loopback hosts (<c>localhost</c>, <c>127.0.0.1</c>, <c>[::1]</c>).
     /// </summary>
     public static ValueTask<Stream> ConnectOrLoopbackAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
         ConnectAsync(context, IsLoopback(context.DnsEndPoint.Host) ? IPAddress.IsLoopback : IsPublic, cancellationToken);

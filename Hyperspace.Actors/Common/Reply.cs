@@ -4,14 +4,17 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// The result of a request: either a value of type <typeparamref name="T"/> or a <see cref="Contracts.Refusal"/>. A reply is not a message. Use
-/// <see cref="ToMessage"/> to send it to an actor.
+/// The result of a request: either a value of type <typeparamref name="T"/> or a <see cref="Contracts.Refusal"/>. Do not send this type to an actor directly;
+/// convert it with <see cref="ToMessage"/> first.
 /// </summary>
 /// <typeparam name="T">The type of a successful result.</typeparam>
 public readonly struct Reply<T>
     where T : class
 {
-    /// <summary>Creates a successful reply. Use this constructor when <typeparamref name="T"/> is an interface, which has no implicit conversion.</summary>
+    /// <summary>
+    /// Creates a successful reply. Use this constructor when <typeparamref name="T"/> is an interface, because C# does not allow implicit conversions from
+    /// interfaces.
+    /// </summary>
     public Reply(T value) => Value = value;
 
     private Reply(Refusal refusal) => Refusal = refusal;
@@ -47,8 +50,8 @@ public readonly struct Reply<T>
         };
 
     /// <summary>
-    /// Converts an actor's response to a reply. A response of an unexpected type becomes an INTERNAL refusal, so that the caller can still release its
-    /// reservation.
+    /// Converts an actor's response to a reply. A response of an unexpected type produces an INTERNAL refusal instead of an exception. This lets the caller
+    /// release any budget that it reserved.
     /// </summary>
     public static Reply<T> FromMessageOrRefuse(object message) =>
         message is T or Contracts.Refusal

@@ -3,14 +3,14 @@ using System.Buffers.Text;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// Repairs unpaired surrogates in JSON, such as <c>"\ud83d"</c>, which programs produce when they truncate a string between two UTF-16 code units. Such an
+/// Repairs unpaired surrogates in JSON, such as <c>"\ud83d"</c>. They occur when a program truncates a string in the middle of a UTF-16 surrogate pair. Such an
 /// escape is valid JSON but not valid Unicode, so reading the string fails.
 /// </summary>
 internal static class SurrogatePairs
 {
     private const int EscapeLength = 6;
 
-    /// <summary>Replaces each escaped unpaired surrogate with U+FFFD in place, as decoders of other encodings do.</summary>
+    /// <summary>Replaces each JSON escape of an unpaired surrogate with the replacement character U+FFFD. The buffer is modified in place.</summary>
     public static void ReplaceUnpaired(Span<byte> json)
     {
         for (var at = 0; at < json.Length; )

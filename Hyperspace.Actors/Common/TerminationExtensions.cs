@@ -6,9 +6,9 @@ namespace Hyperspace.Actors.Common;
 internal static class TerminationExtensions
 {
     /// <summary>
-    /// Runs <paramref name="close"/> after all actors have stopped, in parallel with the other registered actions. The peer's shutdown completes only when all
-    /// of them have finished. Akka's own termination callbacks are not used because Akka waits for only one of them
-    /// (findings/akka-has-terminated-before-its-callbacks-ran.sh).
+    /// Registers <paramref name="close"/> to run after all actors have stopped. All registered actions run in parallel, and the peer's shutdown waits for every
+    /// one of them. Akka's own termination callbacks are unsuitable, because Akka waits for only one callback (see
+    /// findings/akka-has-terminated-before-its-callbacks-ran.sh).
     /// </summary>
     public static void CloseAfterTermination(this ActorSystem system, Action close) =>
         CoordinatedShutdown

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Common;
 internal static class UntrustedJson
 {
     /// <summary>
-    /// The maximum nesting depth of untrusted JSON. A local API message allows 64 levels, including the levels that enclose the embedded JSON.
+    /// The maximum nesting depth of untrusted JSON. The limit leaves room to embed the JSON in a local API message, which allows 64 levels in total.
     /// </summary>
     public const int MaxDepth = 56;
 
@@ -37,7 +37,8 @@ internal static class UntrustedJson
     }
 
     /// <summary>
-    /// Serializes a document without unnecessary Unicode escapes. Some writers escape every non-ASCII character as six bytes, which counts against size limits.
+    /// Serializes a document without unnecessary Unicode escapes. Some JSON writers escape every non-ASCII character as six bytes, which makes the text more
+    /// likely to exceed a size limit.
     /// </summary>
     private static string WriteUnescaped(JsonDocument document)
     {

@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Configuration;
 
-/// <summary>An EVM chain that this peer settles on.</summary>
+/// <summary>The configuration of an EVM chain on which this peer settles payments.</summary>
 public sealed record ChainOptions
 {
     /// <summary>The name of the chain: <c>base</c>, <c>arbitrum</c>, <c>a1</c> or a custom name.</summary>
@@ -16,13 +16,14 @@ public sealed record ChainOptions
     public required ChainToken Token { get; init; }
 
     /// <summary>
-    /// The 20-byte address of the escrow contract for native channels (EIP-712 domain <c>EVM Payment Channel</c>), or null if the chain has no such channels.
+    /// The 20-byte address of the escrow contract for this peer's own payment channels, or null if the chain has no such contract. The contract's EIP-712
+    /// domain is <c>EVM Payment Channel</c>.
     /// </summary>
     public ReadOnlyMemory<byte>? Escrow { get; init; }
 
     /// <summary>
-    /// The 20-byte address of the escrow contract for mppx's <c>sessionLegacy</c> channels (domain <c>Tempo Stream Channel</c>), or null if the chain has no
-    /// such channels.
+    /// The 20-byte address of the escrow contract for the <c>sessionLegacy</c> channels of the mppx library, or null if the chain has no such contract. The
+    /// contract's EIP-712 domain is <c>Tempo Stream Channel</c>.
     /// </summary>
     public ReadOnlyMemory<byte>? LegacyEscrow { get; init; }
 
@@ -35,7 +36,9 @@ public sealed record ChainOptions
     public ulong MaxFeePerGasWei { get; init; } = 500_000_000_000;
 }
 
-/// <summary>An ERC-20 token with EIP-3009 authorizations and 6 decimals, so that its units are micro-units.</summary>
+/// <summary>
+/// An ERC-20 token that supports EIP-3009 authorizations. It has 6 decimals, so its smallest unit is one millionth of the currency (a micro-unit).
+/// </summary>
 /// <param name="Address">The 20-byte address of the token contract.</param>
 /// <param name="Name">The token's EIP-712 domain name.</param>
 /// <param name="Version">The token's EIP-712 domain version.</param>

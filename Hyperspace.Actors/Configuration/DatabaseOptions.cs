@@ -11,12 +11,12 @@ public sealed record DatabaseOptions(DatabaseUrl Url, string? Cluster = null)
     public const string MarkerFileName = "database";
 
     /// <summary>
-    /// The leader's term, which starts at 1 and increases each time a process becomes the leader. The term is the fencing token: the database rejects writes
-    /// from earlier terms.
+    /// The leader's election term, which starts at 1 and increases each time a process becomes the leader. The database rejects writes from earlier terms, so a
+    /// previous leader cannot write.
     /// </summary>
     public long Term { get; init; }
 
-    /// <summary>The latest timestamp, in Unix milliseconds, that leaders of earlier terms may have signed.</summary>
+    /// <summary>The latest timestamp that a previous leader may have used in a signed record, in Unix milliseconds.</summary>
     public ulong SignedUntilMs { get; init; }
 
     /// <summary>
@@ -31,11 +31,14 @@ public sealed record DatabaseOptions(DatabaseUrl Url, string? Cluster = null)
     /// <summary>The names of the folders in the data directory whose files the leader copies to the database for the next leader.</summary>
     public IReadOnlyList<string> FailoverFolders { get; init; } = [];
 
-    /// <summary>Imports the SQLite stores of the data directory when its journals move into the database, or null to import only the journals.</summary>
+    /// <summary>
+    /// A callback that imports the data directory's SQLite stores when the journals are migrated to the database. If null, only the journals are imported.
+    /// </summary>
     public Action<DatabaseOptions, CancellationToken>? ImportStores { get; init; }
 
     /// <summary>
-    /// The endpoint on which this process accepts connections from followers while it is the leader, or null if followers only wait for a failover.
+    /// The endpoint on which this process accepts connections from followers while it is the leader. If null, followers do not connect and stay idle until a
+    /// failover.
     /// </summary>
     public ClusterEndpoint? Listen { get; init; }
 

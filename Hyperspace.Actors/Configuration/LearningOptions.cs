@@ -15,7 +15,9 @@ public enum ModelWire
 /// <summary>A text embedding model: a <see cref="ModelEndpoint"/> or an <see cref="OnnxModel"/>.</summary>
 public interface IEmbeddingModel
 {
-    /// <summary>Returns the name under which this model's vectors are stored. Vectors stored under a different name are ignored.</summary>
+    /// <summary>
+    /// Returns the name under which this model's embedding vectors are stored. Vectors stored under a different name came from another model and are ignored.
+    /// </summary>
     string GetVectorSpaceName();
 }
 
@@ -70,18 +72,19 @@ public sealed record ExperienceLimits
     public int MaxRecordsPerAuthor { get; init; } = 16_384;
 
     /// <summary>
-    /// The maximum total size of envelopes per task type, in bytes. The limit applies separately to local runs and to the runs of all other peers combined.
+    /// The maximum total size of the signed runs stored per task type, in bytes. The limit applies separately to local runs and to the runs of all other peers
+    /// combined.
     /// </summary>
     public long MaxBytesPerTaskType { get; init; } = 256L << 20;
 
-    /// <summary>The maximum total size of other peers' large bodies across all task types, in bytes.</summary>
+    /// <summary>The maximum number of bytes used to store the full content of large runs from other peers, across all task types.</summary>
     public long MaxBodyBytes { get; init; } = 1L << 30;
 }
 
 /// <summary>Options for learning from runs. All models are optional.</summary>
 public sealed record LearningOptions
 {
-    /// <summary>The model that reflects on runs, or null to only contrast and count them.</summary>
+    /// <summary>The model that draws lessons from finished runs. If null, lessons come only from comparing successful runs with failed runs.</summary>
     public ModelEndpoint? Reflector { get; init; }
 
     /// <summary>The model that plans tasks on request, or null if callers must supply the plan.</summary>
@@ -90,21 +93,24 @@ public sealed record LearningOptions
     /// <summary>The model that embeds queries, capabilities and notes, or null to match only by words and character n-grams.</summary>
     public IEmbeddingModel? Embedder { get; init; }
 
-    /// <summary>The maximum number of gossiped records accepted per author, task type and minute. Anti-entropy fetches the rest later.</summary>
+    /// <summary>
+    /// The maximum number of gossiped records accepted per minute from one author for one task type. Records over the limit are fetched later by the periodic
+    /// sync with neighbors.
+    /// </summary>
     public int MaxRecordsPerAuthorPerMinute { get; init; } = 120;
 
-    /// <summary>The average interval at which each followed task type is synchronized with a random neighbor.</summary>
+    /// <summary>The average interval between syncs with a random neighbor, for each task type that this peer follows.</summary>
     public TimeSpan SyncInterval { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// The approximate memory budget, in bytes, for the working sets of all task types in a process. When it is exceeded, the least recently used task type is
-    /// passivated until its next message. The most recently used task type stays active even if it alone exceeds the budget.
+    /// The approximate amount of memory, in bytes, that all task types in a process may use together. When the limit is exceeded, the least recently used task
+    /// type is unloaded until it is needed again. The most recently used task type stays loaded even if it alone exceeds the limit.
     /// </summary>
     public long MemoryBudgetBytes { get; init; } = 128L << 20;
 
     /// <summary>The limits on stored runs.</summary>
     public ExperienceLimits Experience { get; init; } = new();
 
-    /// <summary>The number of independent peers that must agree with an unknown peer before that peer's outcomes count.</summary>
+    /// <summary>The number of independent peers that must report the same results as an unknown peer before the unknown peer is trusted.</summary>
     public int Confirmations { get; init; } = 2;
 }

@@ -1,13 +1,14 @@
 namespace Hyperspace.Actors.Configuration;
 
-/// <summary>Options for this peer's participation in the distributed memory.</summary>
+/// <summary>Options for this peer's part in the distributed memory, which stores agents' notes across the network.</summary>
 public sealed record MemoryOptions
 {
-    /// <summary>Whether this peer stores vnode replicas for the network. A light peer never does.</summary>
+    /// <summary>Whether this peer stores partitions of the distributed memory for the network. A peer with the light profile never does.</summary>
     public bool IsReplicaPeer { get; init; } = true;
 
     /// <summary>
-    /// The maximum time that a replica peer may be offline before another peer replaces it. With a short value, vnodes move every time a laptop sleeps.
+    /// The maximum time that a peer storing memory partitions may be offline before another peer replaces it. If the value is too short, partitions move every
+    /// time a laptop sleeps.
     /// </summary>
     public TimeSpan MaxAbsence { get; init; } = TimeSpan.FromMinutes(15);
 
@@ -17,6 +18,6 @@ public sealed record MemoryOptions
     /// <summary>The maximum number of bytes that this peer stores for all authors combined.</summary>
     public long MaxBytes { get; init; } = 4L * 1024 * 1024 * 1024;
 
-    /// <summary>The minimum interval between announcements of the vnodes that this peer stores. The interval is longer in a large network.</summary>
+    /// <summary>The minimum interval at which this peer announces which memory partitions it stores. The interval is longer in a large network.</summary>
     public TimeSpan AnnounceInterval { get; init; } = TimeSpan.FromSeconds(10);
 }

@@ -8,26 +8,31 @@ public sealed record PayOptions
     /// <summary>The endpoint on which <c>/pay/{toolId}</c> is served.</summary>
     public required IPEndPoint Listen { get; init; }
 
-    /// <summary>The public base URL, which clients also see as the realm. If null, <c>http://{Listen}</c> is used.</summary>
+    /// <summary>The public base URL, which is also the realm in the payment challenges that clients receive. If null, <c>http://{Listen}</c> is used.</summary>
     public Uri? PublicUrl { get; init; }
 
     /// <summary>
-    /// The maximum amount, in micro-units, that one payer may owe in authorizations not yet settled on chain. A single authorization may exceed this limit.
+    /// The maximum total of one payer's payment authorizations that are not yet settled on chain, in millionths of the currency. A single authorization may
+    /// exceed this limit.
     /// </summary>
     public ulong MaxUnsettledMicro { get; init; } = 1_000_000;
 
-    /// <summary>The total, in micro-units, at which a payer's authorizations are settled.</summary>
+    /// <summary>The unsettled total at which a payer's payment authorizations are settled on chain, in millionths of the currency.</summary>
     public ulong SettleAtMicro { get; init; } = 250_000;
 
     /// <summary>The age at which an authorization is settled regardless of its amount.</summary>
     public TimeSpan SettleAfter { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The time for which a challenge is valid. An authorization for the challenge expires at the same time.</summary>
+    /// <summary>
+    /// The time for which an HTTP 402 payment challenge is valid. A payment authorization that answers the challenge expires at the same time.
+    /// </summary>
     public TimeSpan ChallengeLifetime { get; init; } = TimeSpan.FromMinutes(30);
 
-    /// <summary>The minimum remaining validity of an authorization when it arrives, which leaves time to settle it.</summary>
+    /// <summary>The minimum time that a payment authorization must remain valid after it arrives. This leaves enough time to settle it on chain.</summary>
     public TimeSpan MinValidity { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>The rate limit per client address, in requests per second, with a burst of ten seconds' worth. Excess requests receive HTTP 429.</summary>
+    /// <summary>
+    /// The rate limit per client address, in requests per second. Bursts of up to ten times this number are allowed. Excess requests receive HTTP 429.
+    /// </summary>
     public int RequestsPerSecond { get; init; } = 200;
 }

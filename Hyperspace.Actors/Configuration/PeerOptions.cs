@@ -35,8 +35,8 @@ public sealed record PeerOptions
     public DatabaseOptions? Database { get; init; }
 
     /// <summary>
-    /// The endpoint on which this process listens for other processes of the same peer. They authenticate with mutual TLS and need the same <c>cluster.pfx</c>
-    /// in their data directory. If null, the process runs alone and opens no Akka cluster port.
+    /// The endpoint on which this process listens for other processes of the same peer. The processes authenticate with mutual TLS, so each needs the same
+    /// <c>cluster.pfx</c> file in its data directory. If null, the process runs alone and opens no Akka cluster port.
     /// </summary>
     public ClusterEndpoint? Cluster { get; init; }
 
@@ -53,8 +53,8 @@ public sealed record PeerOptions
     public PeerProfile Profile { get; init; } = PeerProfile.Full;
 
     /// <summary>
-    /// The multiaddrs (including <c>/p2p/…</c>) of relays through which other peers can reach this peer. No reservations are held while AutoNAT reports that
-    /// this peer is directly reachable.
+    /// The multiaddrs (including <c>/p2p/…</c>) of relays through which other peers can reach this peer. This peer does not reserve relay slots while AutoNAT
+    /// reports that it is directly reachable.
     /// </summary>
     public IReadOnlyList<Multiaddr> Relays { get; init; } = [];
 
@@ -70,7 +70,9 @@ public sealed record PeerOptions
     /// <summary>The <c>agentVersion</c> reported by the Identify protocol.</summary>
     public string AgentVersion { get; init; } = "hyperspace/0.1.0";
 
-    /// <summary>The largest deposit that this peer accepts from a payer on credit, without an escrow, in micro-USDC.</summary>
+    /// <summary>
+    /// The maximum credit that this peer gives a payer, in micro-USDC. This is the largest channel deposit that it accepts without funds in escrow.
+    /// </summary>
     public ulong MaxCreditMicro { get; init; } = 10_000_000;
 
     /// <summary>Whether to refund the price of a call when the tool fails, subject to per-payer limits.</summary>
@@ -80,14 +82,14 @@ public sealed record PeerOptions
     public ulong ChannelDepositMicro { get; init; } = 5_000_000;
 
     /// <summary>
-    /// The length of a settlement round, in whole seconds. Rounds start at multiples of this period since the Unix epoch, so peers with the same period can
-    /// compare their rounds.
+    /// The length of a settlement round, in whole seconds. Rounds start at multiples of this period since the Unix epoch. Peers with the same period therefore
+    /// have matching rounds and can compare them.
     /// </summary>
     public TimeSpan SettlementPeriod { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// The maximum number of in-flight vouchers on each channel that this peer pays over. A dishonest payee can keep at most the prices of that many calls. A
-    /// value of 1 serializes the calls on a channel.
+    /// The maximum number of in-flight vouchers on each channel on which this peer is the payer. This limits the loss to a dishonest payee to the price of that
+    /// many calls. With a value of 1, the calls on a channel run one at a time.
     /// </summary>
     public int VoucherWindow { get; init; } = 64;
 
@@ -100,14 +102,17 @@ public sealed record PeerOptions
     /// <summary>The Stripe account used to pay servers that accept cards, or null to disable card payments.</summary>
     public StripeOptions? Stripe { get; init; }
 
-    /// <summary>The amount, in micro-units, that this peer accepts on an on-chain channel before it settles the channel on chain again.</summary>
+    /// <summary>
+    /// The unsettled amount at which this peer claims the payments that it has received on an on-chain channel, in millionths of the currency.
+    /// </summary>
     public ulong SettleChannelAtMicro { get; init; } = 1_000_000;
 
     /// <summary>The options for selling priced tools over HTTP 402, or null to disable HTTP sales.</summary>
     public PayOptions? Pay { get; init; }
 
     /// <summary>
-    /// The options for the built-in tools, or null to disable them. The tools are visible only to this peer's own agents until they are registered.
+    /// The options for the built-in tools, or null to disable them. A built-in tool is visible only to this peer's own agents, unless it is explicitly
+    /// registered.
     /// </summary>
     public LocalToolOptions? LocalTools { get; init; }
 

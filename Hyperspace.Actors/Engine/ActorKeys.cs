@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// The keys of the <c>ActorRegistry</c>. A primitive looks up another primitive by key and sends it records from Hyperspace.Contracts, so no folder depends on
-/// another folder's actor classes.
+/// The keys of the <c>ActorRegistry</c>. One feature finds another feature's actor by key and sends it messages defined in Hyperspace.Contracts. Features
+/// therefore do not depend on each other's actor classes.
 /// </summary>
 public static class ActorKeys
 {
@@ -21,7 +21,7 @@ public static class ActorKeys
     /// <summary>The actor that handles transactions on the configured chains (<c>ChainCommands</c>).</summary>
     public sealed class Chain;
 
-    /// <summary>The actor that claims the amounts owed to this peer on on-chain channels before their deadlines. It accepts no commands.</summary>
+    /// <summary>The actor that claims the money owed to this peer on on-chain channels before the deadline for each claim. It accepts no commands.</summary>
     public sealed class ChannelWatch;
 
     /// <summary>The actor that transfers channels to other chains (<c>TransferCommands</c>).</summary>
@@ -30,22 +30,22 @@ public static class ActorKeys
     /// <summary>The double-entry ledger (<c>LedgerCommands</c>).</summary>
     public sealed class Ledger;
 
-    /// <summary>The actor that handles the credentials of HTTP 402 charges (<c>ChargeCommands</c>).</summary>
+    /// <summary>The actor that handles the payment credentials that clients send in response to HTTP 402 (<c>ChargeCommands</c>).</summary>
     public sealed class Charges;
 
-    /// <summary>The actor that tracks payers with open charges (<c>ChargedPayerCommands</c>).</summary>
+    /// <summary>The actor that tracks the payers whose HTTP 402 payments are not yet settled (<c>ChargedPayerCommands</c>).</summary>
     public sealed class ChargedPayers;
 
     /// <summary>The actor that performs HTTP fetches, which may require payment (<c>FetchCommands</c>).</summary>
     public sealed class Fetches;
 
-    /// <summary>The tool registry, discovery and invocation (<c>ToolCommands</c>).</summary>
+    /// <summary>The actor that registers, discovers and invokes tools (<c>ToolCommands</c>).</summary>
     public sealed class Tools;
 
-    /// <summary>Trajectories and playbooks per task type (<c>TrajectoryCommands</c>).</summary>
+    /// <summary>The actor that manages the recorded runs and the playbook of each task type (<c>TrajectoryCommands</c>).</summary>
     public sealed class Learning;
 
-    /// <summary>The actor that searches all capabilities known to this peer and learns from their outcomes (<c>MatrixCommands</c>).</summary>
+    /// <summary>The actor that searches all known tools, skills and agents, and ranks them by their past results (<c>MatrixCommands</c>).</summary>
     public sealed class Matrix;
 
     /// <summary>The actor that stores and searches local notes and notes in the network (<c>MemoryCommands</c>).</summary>

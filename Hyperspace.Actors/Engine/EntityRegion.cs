@@ -4,8 +4,8 @@ using Akka.Cluster.Sharding;
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// The single-process equivalent of a shard region. An entity starts when the first message for its id arrives. An entity that requests <see cref="Passivate"/>
-/// is sent its stop message, and messages that arrive while it stops are buffered for its next incarnation.
+/// The single-process equivalent of a shard region. An entity starts when the first message for its id arrives. When an entity sends <see cref="Passivate"/>,
+/// the region sends it the requested stop message. Messages that arrive while the entity is stopping are buffered and delivered after it starts again.
 /// </summary>
 internal sealed class EntityRegion(Func<string, Props> entityProps, Func<object, string?> getEntityId) : UntypedActor
 {

@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// An actor that registers its message handlers in the constructor with <see cref="Receive{T}"/>. The first matching handler processes a message. This class
-/// replaces Akka's <see cref="ReceiveActor"/>, which compiles its handlers when the first actor of each type starts; that took a tenth of a peer's startup
+/// An actor that registers its message handlers in the constructor with <see cref="Receive{T}"/>. Each message goes to the first matching handler. This class
+/// replaces Akka's <see cref="ReceiveActor"/>, which compiles the handlers of each actor type at run time. That compilation took a tenth of a peer's startup
 /// time.
 /// </summary>
 public abstract class HandlerActor : UntypedActor
@@ -71,7 +71,7 @@ internal sealed class MessageHandlers
 /// <summary>Creates actor props from factory delegates.</summary>
 public static class ActorProps
 {
-    /// <summary>Creates props that call <paramref name="factory"/> to create the actor, and again on each restart.</summary>
+    /// <summary>Creates props that call <paramref name="factory"/> each time the actor is started or restarted.</summary>
     public static Props Create<TActor>(Func<TActor> factory)
         where TActor : ActorBase => Props.CreateBy(new Producer<TActor>(factory));
 

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Engine;
 
 /// <summary>
 /// The base class of this peer's persistent actors. If a write fails, the waiting caller receives <see cref="WriteFailedReply"/>. Saving a snapshot deletes
-/// earlier snapshots and, unless <see cref="RetainsEvents"/> is true, the events that the snapshot covers.
+/// earlier snapshots. It also deletes the events that the snapshot covers, unless <see cref="RetainsEvents"/> is true.
 /// </summary>
 internal abstract class JournaledActor : PersistentActor
 {
@@ -84,7 +84,9 @@ internal abstract class JournaledActor : PersistentActor
         });
     }
 
-    /// <summary>Saves a snapshot every <paramref name="events"/> events. Call this method after applying each event.</summary>
+    /// <summary>
+    /// Saves a snapshot at a fixed interval, which <paramref name="events"/> specifies as a number of events. Call this method after applying each event.
+    /// </summary>
     protected void SaveSnapshotEvery(long events, Func<object> snapshot)
     {
         if (LastSequenceNr % events == 0)

@@ -16,8 +16,8 @@ internal static class Supervision
     private const int UnlimitedRetries = -1;
 
     /// <summary>
-    /// Wraps an actor in a backoff supervisor that restarts it whenever it stops. Akka stops a persistent actor whose journal fails and does not restart it by
-    /// default.
+    /// Wraps an actor in a backoff supervisor that restarts it whenever it stops. This is needed because, by default, Akka does not restart a persistent actor
+    /// after a journal failure.
     /// </summary>
     /// <param name="actor">The props of the supervised actor.</param>
     /// <param name="name">The name of the actor under its supervisor.</param>
@@ -31,8 +31,9 @@ internal static class Supervision
         );
 
     /// <summary>
-    /// Creates a strategy that restarts a failed actor immediately but stops it after repeated failures, so that backoff applies. Otherwise a corrupt file, for
-    /// example, would flood the log. Akka's own restart limit is not used because it would also end the backoff restarts.
+    /// Creates a supervisor strategy that restarts a failed actor immediately. After repeated failures it stops the actor instead, and the backoff supervisor
+    /// restarts it after a delay. This keeps a lasting fault, such as a corrupt file, from flooding the log. Akka's own restart limit is not used, because it
+    /// would also prevent the delayed restarts.
     /// </summary>
     private static OneForOneStrategy CreateRestartStrategy()
     {

@@ -9,7 +9,10 @@ internal interface ISecp256k1
     /// <summary>Returns whether the bytes are a valid private key: a 32-byte integer from 1 to n − 1.</summary>
     bool IsPrivateKey(ReadOnlySpan<byte> privateKey);
 
-    /// <summary>Returns the address of a private key: the last 20 bytes of the keccak256 hash of the uncompressed public key, without its prefix.</summary>
+    /// <summary>
+    /// Returns the Ethereum address of a private key. The address is the last 20 bytes of the keccak256 hash of the uncompressed public key, excluding the
+    /// key's prefix byte.
+    /// </summary>
     byte[] GetAddress(ReadOnlySpan<byte> privateKey);
 
     /// <summary>
@@ -34,7 +37,7 @@ internal static class Secp256k1Extensions
         return library.TryRecoverAddress(digest, signature, address) ? address : null;
     }
 
-    /// <summary>Returns whether a signature is canonical and was made over the 32-byte digest by the key of the 20-byte address.</summary>
+    /// <summary>Returns whether a signature is a canonical signature of the 32-byte digest by the owner of the 20-byte address.</summary>
     public static bool IsSignedBy(this ISecp256k1 library, ReadOnlySpan<byte> address, ReadOnlySpan<byte> digest, ReadOnlySpan<byte> signature)
     {
         Span<byte> signer = stackalloc byte[Secp256k1.AddressSize];

@@ -2,7 +2,7 @@ using Org.BouncyCastle.Crypto.Digests;
 
 namespace Hyperspace.Actors.Evm;
 
-/// <summary>Computes Keccak-256 hashes as the EVM does. The padding predates FIPS 202, so the result differs from SHA3-256.</summary>
+/// <summary>Computes Keccak-256 hashes as the EVM does. The result differs from SHA3-256, because the FIPS 202 standard later changed the padding.</summary>
 internal static class Keccak256
 {
     /// <summary>The length of a hash, in bytes.</summary>

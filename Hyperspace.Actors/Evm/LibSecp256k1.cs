@@ -4,8 +4,8 @@ using System.Security.Cryptography;
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// A secp256k1 implementation that uses the native libsecp256k1 library and its recovery module. All threads share one context, which is safe because the
-/// context is randomized once before use and is read-only afterward.
+/// A secp256k1 implementation that uses the native libsecp256k1 library and its recovery module. All threads share one library context. This is safe because
+/// the context is randomized once before use and is read-only afterward.
 /// </summary>
 internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
 {

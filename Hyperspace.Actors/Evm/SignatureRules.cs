@@ -1,8 +1,9 @@
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// Validates that a signature is canonical, which prevents signature malleability. A canonical signature is 65 bytes, <c>r ‖ s ‖ v</c>, with r from 1 to n − 1,
-/// s from 1 to n/2 (EIP-2), and v 27 or 28. Both secp256k1 implementations apply these rules before recovering a signer.
+/// Validates that a signature is canonical, which prevents signature malleability. A canonical signature is the 65 bytes <c>r ‖ s ‖ v</c>. With n as the curve
+/// order, r must be from 1 to n − 1, and s from 1 to n/2 (EIP-2). The value of v must be 27 or 28. Both secp256k1 implementations apply these rules before
+/// recovering a signer.
 /// </summary>
 internal static class SignatureRules
 {

@@ -34,7 +34,8 @@ internal sealed record TransferAuthorization(
     public byte[] Digest(TokenDomain token) => Digest(token, TransferTypeHash);
 
     /// <summary>
-    /// Computes the digest for EIP-3009's <c>receiveWithAuthorization</c>, which only <see cref="To"/> can submit. Channels are funded this way.
+    /// Computes the digest to sign for EIP-3009's <c>receiveWithAuthorization</c>. Only the recipient (<see cref="To"/>) can submit that kind of authorization.
+    /// It is used to fund channels.
     /// </summary>
     public byte[] ReceiveDigest(TokenDomain token) => Digest(token, ReceiveTypeHash);
 

@@ -5,9 +5,9 @@ using System.Text;
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// Hashes EIP-712 structured data for a set of struct types. Pass <see cref="BigInteger"/> or <see cref="ulong"/> for integers, <see cref="bool"/> for
-/// booleans, <see cref="string"/> for strings, byte[] for <c>bytes</c>, <c>bytesN</c> and <c>address</c>, <c>IReadOnlyList&lt;object&gt;</c> for arrays, and
-/// <c>IReadOnlyDictionary&lt;string, object&gt;</c> for structs. A value that does not match its type causes a <see cref="FormatException"/>.
+/// Hashes EIP-712 structured data for a set of struct types. Pass integers as <see cref="BigInteger"/> or <see cref="ulong"/>, booleans as <see cref="bool"/>
+/// and strings as <see cref="string"/>. Pass <c>bytes</c>, <c>bytesN</c> and <c>address</c> values as byte[]. Pass arrays as <c>IReadOnlyList&lt;object&gt;</c>
+/// and structs as <c>IReadOnlyDictionary&lt;string, object&gt;</c>. A value that does not match its type causes a <see cref="FormatException"/>.
 /// </summary>
 internal sealed class TypedData
 {
@@ -30,7 +30,9 @@ internal sealed class TypedData
     public byte[] Digest(ReadOnlySpan<byte> domainSeparator, string primaryType, IReadOnlyDictionary<string, object> message) =>
         Keccak256.Hash([0x19, 0x01, .. domainSeparator, .. HashStruct(primaryType, message)]);
 
-    /// <summary>Writes the digest of an already encoded struct (its type hash followed by its words). This method does not allocate.</summary>
+    /// <summary>
+    /// Writes the EIP-712 digest of a struct that is already encoded as its type hash followed by its 32-byte fields. This method does not allocate.
+    /// </summary>
     public static void WriteDigest(ReadOnlySpan<byte> domainSeparator, ReadOnlySpan<byte> encodedStruct, Span<byte> digest)
     {
         Span<byte> signed = stackalloc byte[2 + (2 * Word)];

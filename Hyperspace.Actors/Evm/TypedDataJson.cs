@@ -5,8 +5,8 @@ using System.Text.Json;
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// Reads EIP-712 data from JSON. Integers are decimal strings with an optional minus sign and no leading zeros or exponent, or JSON numbers of the same form up
-/// to 2^53 − 1. Bytes and addresses are <c>0x</c> followed by hex digits. Invalid input causes a <see cref="FormatException"/>.
+/// Reads EIP-712 data from JSON. An integer is a decimal string with an optional minus sign and no leading zeros or exponent. Integers up to 2^53 − 1 can also
+/// be JSON numbers. Bytes and addresses are <c>0x</c> followed by hex digits. Invalid input causes a <see cref="FormatException"/>.
 /// </summary>
 internal static class TypedDataJson
 {

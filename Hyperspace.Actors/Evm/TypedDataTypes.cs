@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Evm;
 /// </param>
 internal readonly record struct TypedDataField(string Name, string Type);
 
-/// <summary>Strictly parses EIP-712 type names. Aliases such as <c>uint</c>, leading zeros and spaces are rejected.</summary>
+/// <summary>Strictly parses EIP-712 type names. A name is rejected if it contains spaces or leading zeros, or is an alias such as <c>uint</c>.</summary>
 internal static class TypedDataTypes
 {
     /// <summary>Parses an array type, <c>T[]</c> or <c>T[n]</c>. Returns false if the type is not an array.</summary>
@@ -66,8 +66,8 @@ internal static class TypedDataTypes
         type is "string" or "bytes" or "bool" or "address" || IsFixedBytes(type, out _) || IsUnsigned(type, out _) || IsSigned(type, out _);
 
     /// <summary>
-    /// Validates struct types. Struct and member names must be identifiers, member names must be unique, and member types must be atomic or declared. Recursive
-    /// types are allowed, because EIP-712 leaves only cyclic data undefined.
+    /// Validates struct types. Struct and member names must be identifiers, and member names must be unique. Each member's type must be a built-in type or a
+    /// declared struct. Recursive types are allowed, because EIP-712 supports them as long as the values contain no cycles.
     /// </summary>
     /// <exception cref="FormatException">A type is invalid. The message describes the problem.</exception>
     public static void Validate(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types)

@@ -3,8 +3,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// The allow list, deny list, rate limit and loop detection that apply to every session, in addition to its budget. A pattern is a complete operation name, or
-/// a prefix followed by <c>*</c>.
+/// The rules that restrict every session in addition to its budget: an allow list, a deny list, a rate limit and loop detection. Each list entry is a complete
+/// operation name, or a prefix followed by <c>*</c>.
 /// </summary>
 public sealed record GuardPolicy
 {
@@ -15,14 +15,14 @@ public sealed record GuardPolicy
     public IReadOnlyList<string> Deny { get; init; } = [];
 
     /// <summary>
-    /// The rate limit: the maximum number of operations that one session can start in a one-second window. The default exceeds the rate of an agent that waits
-    /// for each response.
+    /// The maximum number of operations that one session can start in a one-second window. The default is high enough that an agent making one call at a time
+    /// never reaches it.
     /// </summary>
     public int MaxOperationsPerSecond { get; init; } = 5000;
 
     /// <summary>
-    /// The number of consecutive failures of the same operation with the same input after which that call is rejected. A different operation, a different input
-    /// or a success resets the count. Network failures are not counted.
+    /// The number of times in a row that the same operation can fail with the same input before further attempts are rejected. A different operation, a
+    /// different input or a success resets the count. Network failures are not counted.
     /// </summary>
     public int MaxRepeatedFailures { get; init; } = 8;
 

@@ -145,7 +145,8 @@ internal static class NamedSecretRedaction
     private static readonly Regex Login = new(@"-(?:u|-user|-proxy-user)(?:(?<quote>\\*[""'`])\s*,?\s*|=|[ \t]+)", Linear);
 
     /// <summary>
-    /// All named secret rules. Each rule has a placeholder kind, a pattern for the text before the secret, and a predicate that confirms the value.
+    /// All rules for secrets that follow a name. Each rule has a label for the redaction placeholder and a pattern that matches the text before the value. A
+    /// predicate then confirms that the value is a secret.
     /// </summary>
     public static IReadOnlyList<NamedSecretRule> All { get; } =
     [new("secret", Field, IsField), new("secret", Option, IsOption), new("credentials", Login, IsLogin)];
@@ -195,7 +196,9 @@ internal static class NamedSecretRedaction
         return match.Groups["quote"].Length > 0 ? before is '"' or '\'' or '`' : char.IsWhiteSpace(before) || before is '"' or '\'' or '`' or '(' or '[' or ',';
     }
 
-    /// <summary>Returns false if the name refers to metadata about a secret, such as its length or location.</summary>
+    /// <summary>
+    /// Returns whether a named value is the secret itself. Returns false if the name refers to metadata about a secret, such as its length or location.
+    /// </summary>
     private static bool IsSecretValue(Match match, NamedValue value)
     {
         if (!match.Groups["suffix"].Success)

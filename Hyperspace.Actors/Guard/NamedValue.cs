@@ -42,8 +42,9 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     private int FindEnd(string text, int limit) => Quote is { } quote ? FindQuotedEnd(text, Start, limit, quote, Escapes) : FindUnquotedEnd(text, Start, limit);
 
     /// <summary>
-    /// Finds the end of a quoted value. The value ends at a quote with as many backslashes as the opening quote, at a quote with fewer backslashes that closes
-    /// the enclosing string, or at the end of the line. An escaped quote inside the value has <paramref name="escapes"/> + 1 additional backslashes.
+    /// Finds the end of a quoted value, which may be nested inside another string. Normally the value ends at a quote preceded by as many backslashes as the
+    /// opening quote. It also ends at the end of the line, or at a quote with fewer backslashes, which closes the enclosing string. An escaped quote inside the
+    /// value has <paramref name="escapes"/> + 1 more backslashes than the opening quote.
     /// </summary>
     private static int FindQuotedEnd(string text, int start, int limit, char quote, int escapes)
     {
@@ -72,7 +73,8 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     }
 
     /// <summary>
-    /// Finds the end of an unquoted value: the first character that cannot occur inside a value, or punctuation that is not followed by more of the value.
+    /// Finds the end of an unquoted value. The value ends at the first whitespace, quote or backslash. It also ends at punctuation such as a comma, unless more
+    /// of the value follows.
     /// </summary>
     private static int FindUnquotedEnd(string text, int start, int limit)
     {
@@ -92,7 +94,10 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
         return limit;
     }
 
-    /// <summary>Returns whether the value stops at <paramref name="i"/>, because the text, line or word ends there or another name begins.</summary>
+    /// <summary>
+    /// Returns whether a value ends at index <paramref name="i"/>. This is the case at the end of the text, a line or a word, and where the next name-value
+    /// pair begins.
+    /// </summary>
     private static bool EndsAt(string text, int i)
     {
         if (i >= text.Length || char.IsWhiteSpace(text[i]) || text[i] is '"' or '\'' or '\\' or '`' or ',' or ';' or ')' or ']' or '}')

@@ -3,9 +3,9 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// Redacts secrets, as <see cref="Redaction"/> does, and also details that reveal where text came from: file paths, repositories, and the names of people and
-/// projects found in the working locations. Use this type only for text that was not written to be shared, because a run that an agent records deliberately
-/// needs its paths.
+/// Redacts secrets like <see cref="Redaction"/>, and also details that reveal where the text came from. These details are file paths, repositories, and the
+/// personal and project names that occur in the user's folder paths, repository URLs and accounts. Use this type only for text that was not written to be
+/// shared. Do not use it for runs that an agent records deliberately, because those runs need their paths.
 /// </summary>
 public sealed partial class PersonalDataRedactor
 {
@@ -126,7 +126,7 @@ public sealed partial class PersonalDataRedactor
         return _names?.Replace(withoutPeople, match => IsName(withoutPeople, match) ? "[redacted:name]" : match.Value) ?? withoutPeople;
     }
 
-    /// <summary>Returns the placeholder for a string that is entirely a path, including any spaces.</summary>
+    /// <summary>Returns the redaction placeholder for a path. The whole string is treated as one path, even if it contains spaces.</summary>
     public static string GetPathPlaceholder(string path) => "[redacted:path]" + Extension().Match(path).Value;
 
     /// <summary>Builds a pattern that matches the words of a name with or without separators.</summary>
@@ -136,7 +136,7 @@ public sealed partial class PersonalDataRedactor
         return words.Count == 0 ? null : string.Join("[-_. ]?", words);
     }
 
-    /// <summary>Returns whether a match is a name. A short name matches only as a whole word, where camel case also separates words.</summary>
+    /// <summary>Returns whether a match should be redacted as a name. A short name must be a whole word, or a whole part of a camel-case identifier.</summary>
     private static bool IsName(string text, Match match)
     {
         var end = match.Index + match.Length;

@@ -9,9 +9,10 @@ namespace Hyperspace.Actors.Guard;
 internal sealed record RedactedText(string Text, IReadOnlyDictionary<string, int> CountsByKind);
 
 /// <summary>
-/// Redacts data that must not leave the peer: credentials, keys, tokens, cookies, payment card numbers, IBANs, phone numbers, email addresses, seed phrases,
-/// private network addresses, and user names in paths. Redaction is idempotent, runs in linear time and has no side effects. Public addresses and bare hashes
-/// are preserved because runs depend on them. A hex key looks like a hash, so it is detected only by the name before it.
+/// Redacts data that must not leave the peer. This includes credentials, keys, tokens, cookies, seed phrases, payment card numbers and IBANs. It also includes
+/// phone numbers, email addresses, private network addresses, and user names in paths. Redaction is idempotent, runs in linear time and has no side effects.
+/// Public addresses and hashes are preserved, because runs depend on them. A hexadecimal key looks like a hash, so it is redacted only if the name before it
+/// marks it as a secret.
 /// </summary>
 public static class Redaction
 {

@@ -81,7 +81,7 @@ internal static class RedactionPatterns
     ];
 
     /// <summary>
-    /// The rules for data that identifies a person. These rules run after the credential rules, because such data can be part of a credential.
+    /// The rules for data that identifies a person. These rules run after the credential rules, because personal data can be part of a credential.
     /// </summary>
     public static IReadOnlyList<RedactionPattern> PersonalData { get; } =
     [
@@ -112,7 +112,9 @@ internal static class RedactionPatterns
     private static bool IsPort(ReadOnlySpan<char> text) =>
         !text.ContainsAnyExceptInRange('0', '9') || text[0] is '$' or '{' or '%' || text.Equals("port", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Returns whether a match is a user's home directory. Matches inside another path or URL and built-in account names are excluded.</summary>
+    /// <summary>
+    /// Returns whether a match is a user's home directory. Returns false for built-in account names, and for a match in the middle of another path or a URL.
+    /// </summary>
     private static bool IsHomeDirectory(string text, Match match) =>
         (match.Index == 0 || !(char.IsLetterOrDigit(text[match.Index - 1]) || text[match.Index - 1] is '.' or '_' or '-' or '~' or ']' or '}'))
         && match.Groups[2].Value is not ("Shared" or "Public" or "Default" or "All" or "." or "..");

@@ -36,7 +36,7 @@ internal static class RedactionScanners
         StringComparer.Ordinal
     );
 
-    /// <summary>All scanners, each with the kind that appears in its placeholder.</summary>
+    /// <summary>All scanners, each with the label that appears in its redaction placeholder.</summary>
     public static IReadOnlyList<(string Kind, SecretScanner Find)> All { get; } =
     [
         ("iban", ScanIban),
@@ -162,7 +162,8 @@ internal static class RedactionScanners
     }
 
     /// <summary>
-    /// Matches an international phone number with a leading plus sign, or ten digits grouped as (3) 3-4. Dates, versions and plain numbers do not match.
+    /// Matches an international phone number with a leading plus sign, or a ten-digit number such as (555) 123-4567. Dates, versions and plain numbers do not
+    /// match.
     /// </summary>
     private static int ScanPhone(string text, int start, int from)
     {

@@ -4,8 +4,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// The guard's counters for one session, used for rate limiting and loop detection. The counters depend only on the session's events, so replaying the journal
-/// under a different policy produces the same state.
+/// The counters that one session uses for rate limiting and loop detection. They depend only on the session's events. Replaying the journal therefore produces
+/// the same state even if the configured limits have changed.
 /// </summary>
 /// <param name="WindowStart">The start of the current one-second window.</param>
 /// <param name="WindowCount">The number of operations started in the current window.</param>

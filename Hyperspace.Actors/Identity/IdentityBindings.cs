@@ -7,15 +7,15 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>An identity binding whose peer and wallet signatures have been verified.</summary>
+/// <summary>A link between a peer ID and a wallet address, with the signatures of both keys verified.</summary>
 /// <param name="Peer">The ID of the bound peer.</param>
 /// <param name="Address">The wallet's 20-byte address.</param>
 /// <param name="IssuedMs">The creation time, in Unix milliseconds according to the creator's clock.</param>
 public sealed record VerifiedBinding(PeerId Peer, ReadOnlyMemory<byte> Address, ulong IssuedMs);
 
 /// <summary>
-/// Creates and verifies identity bindings, in which a peer key and a wallet sign each other (docs/protocol.md, "Identity binding"). The wallet signs EIP-712
-/// typed data, so an external wallet could also produce the signature.
+/// Creates and verifies identity bindings, which link a peer ID to a wallet address and are signed by both keys (docs/protocol.md, "Identity binding"). The
+/// wallet signs EIP-712 typed data, so an external wallet could also produce the signature.
 /// </summary>
 public static class IdentityBindings
 {
@@ -27,7 +27,7 @@ public static class IdentityBindings
         new Dictionary<string, IReadOnlyList<TypedDataField>> { [PrimaryType] = [new("peerId", "string"), new("wallet", "address"), new("issuedMs", "uint64")] }
     );
 
-    /// <summary>Creates a binding in which the peer key and the wallet sign each other.</summary>
+    /// <summary>Creates a binding that links the peer ID to the wallet address, and signs it with both keys.</summary>
     public static IdentityBinding Create(KeyPair keys, IWallet wallet, DateTimeOffset now)
     {
         var issuedMs = (ulong)now.ToUnixTimeMilliseconds();

@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Identity;
 public sealed class IdentityStoreException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>
-/// Stores a peer's identity in its data directory, in three files with mode 0600: <c>identity.key</c> (<c>ed25519:</c> and the seed in hex), <c>wallet.key</c>
-/// (<c>secp256k1:</c> and the private key in hex) and <c>identity.binding</c> (a protobuf <c>IdentityBinding</c>).
+/// Stores a peer's identity in three files in its data directory, each with mode 0600. <c>identity.key</c> contains <c>ed25519:</c> followed by the seed in
+/// hex. <c>wallet.key</c> contains <c>secp256k1:</c> followed by the private key in hex. <c>identity.binding</c> contains a protobuf <c>IdentityBinding</c>.
 /// </summary>
 public static partial class IdentityStore
 {
@@ -36,7 +36,7 @@ public static partial class IdentityStore
         | UnixFileMode.OtherWrite
         | UnixFileMode.OtherExecute;
 
-    /// <summary>Declares the identity files.</summary>
+    /// <summary>Declares the identity files as part of the peer's persistent data.</summary>
     public static StoreManifest Manifest =>
         new(
             new DataFile(KeyFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.RequiredKey),

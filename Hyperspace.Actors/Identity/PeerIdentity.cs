@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>A peer's identity: its Ed25519 key pair, its wallet, and the binding in which the two sign each other.</summary>
+/// <summary>A peer's identity: its Ed25519 key pair, its wallet, and the signed proof that the two belong together.</summary>
 /// <param name="Keys">The peer's key pair.</param>
 /// <param name="Wallet">The peer's wallet.</param>
 /// <param name="Binding">The proof that the key pair and the wallet belong together.</param>

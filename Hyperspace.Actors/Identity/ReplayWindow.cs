@@ -6,12 +6,12 @@ namespace Hyperspace.Actors.Identity;
 /// <summary>The result of checking an envelope against a <see cref="ReplayWindow"/>.</summary>
 public enum ReplayVerdict
 {
-    /// <summary>The envelope is new and is the author's newest of its type.</summary>
+    /// <summary>The envelope has not been seen before and is the latest of its type from its author.</summary>
     Newest,
 
     /// <summary>
-    /// The envelope is new, but the author has signed a newer envelope of the same type. The envelope is stale if records of this type replace each other, and
-    /// valid if they are independent.
+    /// The envelope has not been seen before, but its author has signed a newer envelope of the same type. If newer records of this type replace older ones,
+    /// the envelope is stale. Otherwise it is still valid.
     /// </summary>
     Late,
 
@@ -20,9 +20,10 @@ public enum ReplayVerdict
 }
 
 /// <summary>
-/// Detects replayed envelopes. The window tracks the last <paramref name="capacity"/> envelope IDs, and the latest timestamp for up to
-/// <paramref name="capacity"/> author and type pairs with LRU eviction. If the record type allows it, an evicted envelope can still be detected by its
-/// timestamp (<see cref="ReplayVerdict.Late"/>). This type is immutable and does no I/O.
+/// Detects signed messages (envelopes) that are received more than once. The window tracks the IDs of the most recent envelopes, up to
+/// <paramref name="capacity"/>. It also tracks the latest timestamp for each combination of author and record type, in an LRU cache of the same size. A
+/// replayed envelope whose ID is no longer tracked can still be reported as <see cref="ReplayVerdict.Late"/> because of its timestamp. This type is immutable
+/// and does no I/O.
 /// </summary>
 public sealed class ReplayWindow(int capacity)
 {

@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>An envelope whose signature, version, size and timestamps have been validated.</summary>
+/// <summary>A record with its author's signature. The signature, version, size and timestamps have been validated.</summary>
 /// <param name="Id">The SHA-256 hash of the signed bytes, in lowercase hex. The ID is the same on every peer.</param>
 /// <param name="Type">The record type, one of the <c>EnvelopeTypes</c> values.</param>
 /// <param name="Author">The peer that signed the envelope.</param>
@@ -55,8 +55,8 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     }
 
     /// <summary>
-    /// Parses and verifies an untrusted envelope. Returns null and a reason if the envelope is malformed, oversized, expired or dated too far in the future, or
-    /// has an unsupported version or an invalid signature.
+    /// Parses and verifies an untrusted envelope. Returns null and a reason if the envelope is malformed, oversized, expired or dated too far in the future. An
+    /// unsupported version or an invalid signature is rejected in the same way.
     /// </summary>
     public static SignedEnvelope? Open(ReadOnlyMemory<byte> bytes, DateTimeOffset now, out string reason)
     {
@@ -103,8 +103,8 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     }
 
     /// <summary>
-    /// Verifies an envelope like <see cref="Open"/>, but as of its signing time. Use this method for records that never expire or whose age is checked
-    /// separately.
+    /// Verifies an envelope like <see cref="Open"/>, but uses the signing time in place of the current time. Use this method for records that never expire or
+    /// whose age is checked separately.
     /// </summary>
     public static SignedEnvelope? OpenAsSigned(ReadOnlyMemory<byte> bytes, out string reason)
     {
@@ -122,8 +122,8 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     }
 
     /// <summary>
-    /// Parses an envelope that was verified before it was stored, and returns null if it does not match the ID. This method checks the hash instead of the
-    /// signature. Timestamps are not checked again, because the clock may have changed.
+    /// Parses an envelope that was verified before it was stored. Returns null if its hash does not match the expected ID. The signature is not checked again.
+    /// Neither are the timestamps, because the clock may have changed.
     /// </summary>
     public static SignedEnvelope? OpenStored(ReadOnlyMemory<byte> bytes, string id)
     {

@@ -9,11 +9,11 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>A singleton entity that persists the task types that this peer follows and keeps their entities running.</summary>
+/// <summary>Persists the list of task types that this peer follows, and keeps the actor for each of them running. There is one instance per peer.</summary>
 internal sealed class FollowedTaskTypesActor : JournaledActor
 {
     /// <summary>
-    /// The maximum number of task types that a peer can follow. Each task type needs a topic subscription and a small amount of memory, even while passivated.
+    /// The maximum number of task types that a peer can follow. Each task type needs a gossip subscription and a small amount of memory, even while it is idle.
     /// </summary>
     public const int MaxTaskTypes = 1_024;
 

@@ -9,8 +9,9 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Routes messages to task type entities. The task type is validated first, because it is used as an entity name and a topic name. This actor also keeps
-/// followed task types running, notifies them of newly connected peers, and resumes runs that a crash left unfinished.
+/// Routes each message to the actor for its task type. The task type's name is validated first, because it is used as an entity name and a gossip topic name.
+/// This actor also keeps the actors of followed task types running and notifies them of newly connected peers. After a crash, it resumes the processing of
+/// recorded runs.
 /// </summary>
 internal sealed class LearningActor : HandlerActor, IWithTimers
 {

@@ -24,10 +24,10 @@ namespace Hyperspace.Actors.Learning;
 public static class LearningExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Learning"/> and the handlers for <c>trajectories.sync</c> and <c>trajectories.body</c>. Call this method after the engine
-    /// is configured and <see cref="ActorKeys.Gossip"/> is registered. Requires the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="TimeProvider"/>, <see cref="PeerOptions"/>, <see cref="IRpc"/> and <see cref="ISwitch"/>. Also register
-    /// <see cref="TrajectoryTopicValidator"/> on the mesh for <see cref="Topics.TrajectoriesPrefix"/>.
+    /// Registers <see cref="ActorKeys.Learning"/> and the handlers for <c>trajectories.sync</c> and <c>trajectories.body</c>. Call this method after the actor
+    /// system is configured and <see cref="ActorKeys.Gossip"/> is registered. Requires the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
+    /// <see cref="TimeProvider"/>, <see cref="PeerOptions"/>, <see cref="IRpc"/> and <see cref="ISwitch"/>. The caller must also register
+    /// <see cref="TrajectoryTopicValidator"/> for the gossip topics that start with <see cref="Topics.TrajectoriesPrefix"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder)
     {
@@ -114,9 +114,9 @@ public static class LearningExtensions
         return reflector;
     }
 
-    /// <summary>The actor registry key of the shard region for task types.</summary>
+    /// <summary>The registry key of the region that hosts one entity per task type.</summary>
     internal sealed class TaskTypes;
 
-    /// <summary>The actor registry key of the shard region for the list of followed task types.</summary>
+    /// <summary>The registry key of the region whose single entity stores the list of followed task types.</summary>
     internal sealed class FollowedTaskTypes;
 }

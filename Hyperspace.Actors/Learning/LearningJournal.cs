@@ -21,8 +21,8 @@ internal static class LearningJournal
             .Map<TaskTypeRemembered, TaskTypeRemembered>("task-type-remembered:1", e => e, e => e);
 
     /// <summary>
-    /// Opens an envelope that was verified before it was persisted. The envelope is validated as of its signing time, because time has passed since then and
-    /// the clock may have been adjusted.
+    /// Parses a signed record that was verified before it was persisted. Its timestamps are checked against the signing time instead of the current time,
+    /// because the record may be old or the clock may have changed.
     /// </summary>
     /// <exception cref="InvalidDataException">The envelope fails verification, which means that the journal is corrupt.</exception>
     public static SignedEnvelope OpenEnvelope(ByteString stored)

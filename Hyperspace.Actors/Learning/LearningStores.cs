@@ -3,7 +3,7 @@ using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Declares the persistent data of the learning primitive.</summary>
+/// <summary>Declares the persistent data that the learning feature uses.</summary>
 public static class LearningStores
 {
     /// <inheritdoc cref="StoreManifest"/>

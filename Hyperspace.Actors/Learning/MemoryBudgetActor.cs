@@ -39,7 +39,7 @@ internal sealed class MemoryBudgetActor : HandlerActor
     /// <summary>Reports that the sender has released all of its memory.</summary>
     public sealed record MemoryFreed;
 
-    /// <summary>Instructs an owner to release its memory. An owner that cannot comply replies with <see cref="MemoryUsed"/>.</summary>
+    /// <summary>A message that tells an actor to release its memory. An actor that cannot comply replies with <see cref="MemoryUsed"/>.</summary>
     public sealed class Evict
     {
         /// <summary>The singleton instance.</summary>

@@ -8,12 +8,18 @@ using Hyperspace.Contracts.Transport;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Handles the topic subscription, gossip, and the first context requests, which wait for the initial sync of runs from neighbors.</summary>
+/// <summary>
+/// Handles the task type's gossip subscription and messages. Also delays the first requests for lessons and examples until runs have been synced from
+/// neighbors.
+/// </summary>
 internal sealed partial class TaskTypeActor
 {
     private const int MaxPendingRequests = 64;
 
-    /// <summary>The maximum time that the first context request of a newly followed task type waits for runs from neighbors.</summary>
+    /// <summary>
+    /// The maximum time that the first request for lessons and examples waits for runs to arrive from neighbors. Applies to a task type that this peer has just
+    /// started following.
+    /// </summary>
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(4);
 
     private readonly List<IActorRef> _pendingFollowCallers = [];
@@ -63,8 +69,8 @@ internal sealed partial class TaskTypeActor
     }
 
     /// <summary>
-    /// Queries the list of followed task types to find out whether to subscribe. This is needed because an entity can restart at any time, for example in
-    /// another process or after a disk failure.
+    /// Asks whether this peer follows the task type, and therefore whether to subscribe to its gossip topic. The entity must ask because it can restart at any
+    /// time, for example in another process or after a disk failure.
     /// </summary>
     private void RequestFollowStatus()
     {

@@ -12,9 +12,9 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// The entity for one task type. It routes messages to the task type's runs, playbook and contexts, subscribes to its topic, and stores no data itself. The
-/// <see cref="TrajectoryExchangeActor"/> always runs. The memory-intensive children (<see cref="TaskTypeChildren"/>) start with the first request and stop when
-/// other task types need the memory (ADR-0026).
+/// The entity for one task type. It subscribes to the task type's gossip topic and routes messages to its child actors, but stores no data itself. One child,
+/// the <see cref="TrajectoryExchangeActor"/>, always runs. The memory-intensive children (<see cref="TaskTypeChildren"/>) start with the first request and stop
+/// when other task types need the memory (ADR-0026).
 /// </summary>
 internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithStash
 {
@@ -92,7 +92,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         });
     }
 
-    /// <summary>Stashes requests until the runs are loaded and the playbook has ingested the deferred envelopes.</summary>
+    /// <summary>Stashes requests until the runs are loaded and the playbook has processed the records that arrived while the task type was inactive.</summary>
     private void InTransition()
     {
         RegisterCommonHandlers();
@@ -110,7 +110,10 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         Receive<TrajectoryCommands.GetContext>(OnGetContext);
     }
 
-    /// <summary>Registers the handlers that apply in every state: messages that do not need the active children, and messages from those children.</summary>
+    /// <summary>
+    /// Registers the handlers that apply in every state. They handle messages from the child actors, and requests that can be answered without starting more
+    /// children.
+    /// </summary>
     private void RegisterCommonHandlers()
     {
         Receive<TrajectoryCommands.Preview>(preview =>
@@ -204,7 +207,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     }
 
     /// <summary>
-    /// Passes received envelopes other than runs to the child that persists them. While the task type is passivated, the exchange actor buffers them instead.
+    /// Passes received records, except runs, to the child actor that persists them. While that child is stopped, the actor that syncs with neighbors buffers
+    /// the records instead.
     /// </summary>
     private void Ingest(TrajectoryMessages.ReceivedEnvelopes received)
     {
@@ -315,7 +319,10 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         }
     }
 
-    /// <summary>Reports memory usage to the memory budget. Receiving records does not count as use, so a task type without requests is evicted first.</summary>
+    /// <summary>
+    /// Reports this task type's memory usage to the actor that enforces the memory limit. Receiving records from other peers does not count as recent use, so a
+    /// task type without requests is unloaded first.
+    /// </summary>
     private void ReportMemory(bool used)
     {
         var bytes = _footprint + _sharedBytes;

@@ -23,22 +23,22 @@ internal sealed class TaskTypeChildren
         Contexts = context.Watch(context.ActorOf(ActorProps.Create(() => new ContextActor(taskType, services, runs, playbook)), "contexts"));
     }
 
-    /// <summary>The actor that holds the working set of runs.</summary>
+    /// <summary>The actor that holds the runs that are kept in memory.</summary>
     public IActorRef Runs { get; }
 
-    /// <summary>The actor that reflects on this peer's runs.</summary>
+    /// <summary>The actor that draws lessons from this peer's runs.</summary>
     public IActorRef Reflector { get; }
 
     /// <summary>The actor that maintains the playbook.</summary>
     public IActorRef Playbook { get; }
 
-    /// <summary>The actor that issues contexts and tracks their outcomes.</summary>
+    /// <summary>The actor that selects the lessons and examples for each run and tracks how those runs turn out.</summary>
     public IActorRef Contexts { get; }
 
     /// <summary>Whether the child actors are stopping.</summary>
     public bool IsStopping { get; private set; }
 
-    /// <summary>Returns the actor that persists envelopes of the given type. Not used for runs.</summary>
+    /// <summary>Returns the actor that persists records of the given type. Do not call this method for runs.</summary>
     public IActorRef GetRecipient(string envelopeType) => envelopeType == Contracts.EnvelopeTypes.ExemplarCredits ? Contexts : Playbook;
 
     /// <summary>Stops the child actors in sequence, so that each can finish its work and pass the results to the next.</summary>

@@ -13,20 +13,20 @@ internal static class TaskTypeMessages
     /// <summary>Starts the entity of a followed task type, so that it subscribes to its topic.</summary>
     public sealed record Start(string TaskType) : ITaskTypeMessage;
 
-    /// <summary>Activates a task type to resume its unfinished runs.</summary>
+    /// <summary>A message that activates a task type, so that it finishes processing the runs that were recorded before a crash.</summary>
     public sealed record ResumeRuns(string TaskType) : ITaskTypeMessage;
 
     /// <summary>Requests a sync with a newly connected peer.</summary>
     public sealed record SyncWith(string TaskType, PeerId Peer) : ITaskTypeMessage;
 
-    /// <summary>A set reconciliation request from a neighbor. The reply is a <see cref="SetSyncReply"/>.</summary>
+    /// <summary>A neighbor's request to compare its set of records with this peer's set. The reply is a <see cref="SetSyncReply"/>.</summary>
     public sealed record HandleSyncRequest(SetSyncRequest Request) : ITaskTypeMessage
     {
         /// <inheritdoc/>
         public string TaskType => Request.Set;
     }
 
-    /// <summary>Delivers verified envelopes from other peers to the playbook actor or the context actor.</summary>
+    /// <summary>A message that delivers verified records from other peers to the child actor that stores them.</summary>
     /// <param name="Envelopes">The envelopes, in order of arrival.</param>
     /// <param name="ReplyTo">
     /// The actor that receives <see cref="TrajectoryMessages.Ingested"/> after the new envelopes are persisted, or a refusal. Null if no reply is needed.
@@ -53,13 +53,15 @@ internal interface IFollowMessage;
 /// <summary>The messages of the actor that maintains the list of followed task types.</summary>
 internal static class FollowMessages
 {
-    /// <summary>Permanently adds a task type to the followed list. The reply is <see cref="FollowedAdded"/> or <see cref="Refused"/>.</summary>
+    /// <summary>
+    /// A message that permanently adds a task type to the list of followed task types. The reply is <see cref="FollowedAdded"/> or <see cref="Refused"/>.
+    /// </summary>
     public sealed record AddFollowed(string TaskType) : IFollowMessage;
 
     /// <summary>Queries whether a task type is followed. The reply is <see cref="FollowStatus"/>.</summary>
     public sealed record GetFollowStatus(string TaskType) : IFollowMessage;
 
-    /// <summary>Confirms that the task type is persisted as followed.</summary>
+    /// <summary>A reply that confirms that the task type was saved in the list of followed task types.</summary>
     public sealed record FollowedAdded(string TaskType);
 
     /// <summary>Reports that the task type could not be followed.</summary>

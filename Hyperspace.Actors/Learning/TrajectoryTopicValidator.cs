@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Learning;
 /// <summary>Validates messages on <c>hyperspace/trajectories/{taskType}</c>, so that invalid messages are neither delivered nor forwarded.</summary>
 public static class TrajectoryTopicValidator
 {
-    /// <summary>The validator and reader for topics with the prefix <see cref="Topics.TrajectoriesPrefix"/>.</summary>
+    /// <summary>Validates and parses the messages on gossip topics that start with <see cref="Topics.TrajectoriesPrefix"/>.</summary>
     public static RecordTopic<SignedEnvelope> Topic { get; } = new(Read);
 
     private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out SignedEnvelope? envelope)
@@ -21,8 +21,8 @@ public static class TrajectoryTopicValidator
     }
 
     /// <summary>
-    /// Returns true if the bytes are a correctly signed envelope that is within all limits and contains a run, exemplar credits or a playbook delta of the
-    /// topic's task type.
+    /// Returns true if the bytes are a correctly signed record that is within all limits and belongs to the topic's task type. The record must be a run, a
+    /// playbook update, or outcome counts for example runs.
     /// </summary>
     public static bool Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out string reason) =>
         Open(topic, data, now, out reason) is not null;

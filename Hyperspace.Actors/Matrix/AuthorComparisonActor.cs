@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// Reports to the reputation actor how well other authors' outcomes agree with this peer's outcomes and with each other. The actor requests the data from
-/// <see cref="MatrixActor"/> shortly after outcomes change.
+/// Reports to the reputation actor how well other authors' tool outcomes agree with this peer's outcomes. The actor also reports how well those authors agree
+/// with each other. It requests the data from <see cref="MatrixActor"/> shortly after outcomes change.
 /// </summary>
 internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
 {
@@ -103,7 +103,7 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
     /// <param name="IncludeOpinions">Whether to include <see cref="Agreement.Opinions"/>, which can be large.</param>
     public sealed record GetAgreement(bool IncludeOpinions);
 
-    /// <summary>The agreement between other authors' outcomes and this peer's outcomes.</summary>
+    /// <summary>A reply that states how well other authors' tool outcomes agree with this peer's outcomes.</summary>
     /// <param name="Predictions">How well each author's earlier outcomes predicted the local outcomes recorded since the last request.</param>
     /// <param name="All">The agreement over everything that each author has published.</param>
     /// <param name="Recent">The agreement over each author's recent outcomes.</param>

@@ -5,7 +5,9 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Commits the changes of many messages in one transaction, then runs the callbacks that depend on them. This type is not thread-safe.</summary>
+/// <summary>
+/// Commits the changes from many messages in one transaction, and then runs the callbacks that were waiting for the commit. This type is not thread-safe.
+/// </summary>
 /// <param name="store">The store to commit.</param>
 /// <param name="schedule">Schedules a call to <see cref="Commit"/> after the messages that are currently in the mailbox.</param>
 /// <param name="failure">The reply to send to callers whose changes could not be written.</param>

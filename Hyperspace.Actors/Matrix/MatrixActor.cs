@@ -17,9 +17,9 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// Searches all capabilities known to this peer and learns from the outcomes of their use. Changes are persisted to <c>matrix.db</c> before the actor replies
-/// or gossips. Changes that arrive while a commit is pending join that commit. The child actors <see cref="MatrixSyncActor"/>,
-/// <see cref="AuthorComparisonActor"/> and, if a model is configured, <see cref="EmbedderActor"/> request their data from this actor.
+/// Searches all capabilities (such as tools) known to this peer, and learns from whether using them succeeded. Changes are persisted to <c>matrix.db</c> before
+/// the actor replies or gossips. Changes that arrive while a commit is pending are included in that commit. This actor supplies data to its children:
+/// <see cref="MatrixSyncActor"/>, <see cref="AuthorComparisonActor"/> and, if an embedding model is configured, <see cref="EmbedderActor"/>.
 /// </summary>
 internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 {
@@ -119,7 +119,10 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         RegisterChildHandlers();
     }
 
-    /// <summary>The reply to a vote that could not be written, and to all requests while the matrix actor restarts after that failure.</summary>
+    /// <summary>
+    /// The refusal that is returned when a vote cannot be written to disk. The matrix actor then restarts, and all requests get this refusal until the restart
+    /// completes.
+    /// </summary>
     public static Refusal WriteFailedRefusal { get; } =
         new(ErrorCodes.JournalFailed, "The matrix could not be written, and nothing was changed. Check the data directory's disk, then retry.");
 

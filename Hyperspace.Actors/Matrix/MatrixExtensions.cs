@@ -14,7 +14,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Extension methods that add the matrix to a peer.</summary>
+/// <summary>Extension methods that add the capability matrix, which searches and ranks tools, to a peer.</summary>
 public static class MatrixExtensions
 {
     private const int MaxConcurrentSyncRequests = 4;

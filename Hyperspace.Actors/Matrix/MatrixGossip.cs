@@ -9,13 +9,17 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>The content of a matrix gossip message: either votes or a delta.</summary>
+/// <summary>
+/// The content of a gossip message about tool outcomes. It holds either individual votes or a delta (an author's updated success and failure counts).
+/// </summary>
 /// <param name="Envelope">The signed envelope.</param>
 /// <param name="Votes">The author's votes, or null if the message is a delta.</param>
 /// <param name="Delta">The author's outcome sums by capability, or null if the message contains votes.</param>
 internal sealed record GossipedOutcomes(SignedEnvelope Envelope, MatrixVotes? Votes, IReadOnlyList<(string Capability, OutcomeSums Sums)>? Delta);
 
-/// <summary>Signs, validates and parses gossiped votes and deltas.</summary>
+/// <summary>
+/// Signs, validates and parses the gossip messages about tool outcomes. A vote reports one success or failure, and a delta reports an author's updated counts.
+/// </summary>
 public static class MatrixGossip
 {
     /// <summary>The maximum size of a vote or delta envelope, in bytes.</summary>
@@ -31,8 +35,8 @@ public static class MatrixGossip
     private const int TargetDeltaBytes = 40 * 1024;
 
     /// <summary>
-    /// The record definition for both matrix topics. <see cref="Topics.MatrixFeedback"/> accepts votes and <see cref="Topics.MatrixModel"/> accepts deltas.
-    /// Each message must be signed and within the limits.
+    /// The parser and validator for both gossip topics of the capability matrix. <see cref="Topics.MatrixFeedback"/> accepts individual votes, and
+    /// <see cref="Topics.MatrixModel"/> accepts aggregated counts (deltas). Each message must be signed and within the limits.
     /// </summary>
     internal static RecordTopic<GossipedOutcomes> Topic { get; } = new(Read);
 
@@ -79,7 +83,7 @@ public static class MatrixGossip
             time
         );
 
-    /// <summary>Wraps outcome sums in as many signed envelopes as needed.</summary>
+    /// <summary>Wraps success and failure counts in as many signed envelopes as needed.</summary>
     internal static IEnumerable<(SignedEnvelope Envelope, IReadOnlyList<MatrixSums> Sums)> SealDeltas(
         PeerIdentity identity,
         IEnumerable<MatrixSums> sums,
@@ -109,7 +113,8 @@ public static class MatrixGossip
     }
 
     /// <summary>
-    /// Parses the votes in a verified envelope. Returns null if there are no votes or any vote is invalid. A vote on the author's own capability is invalid.
+    /// Parses the votes in a verified envelope. Returns null if there are no votes or any vote is invalid. An author may not vote on a capability that it
+    /// offers itself.
     /// </summary>
     internal static MatrixVotes? ReadVotes(SignedEnvelope envelope)
     {
@@ -128,11 +133,11 @@ public static class MatrixGossip
             : null;
     }
 
-    /// <summary>Parses the outcome sums in a verified envelope. Returns null if there are no sums or any are invalid.</summary>
+    /// <summary>Parses the success and failure counts in a verified envelope. Returns null if the envelope has no counts or any count is invalid.</summary>
     internal static IReadOnlyList<(string Capability, OutcomeSums Sums)>? ReadDelta(SignedEnvelope envelope) =>
         envelope.Type == EnvelopeTypes.MatrixDelta ? ParseSums(envelope.Author.ToString(), envelope.Payload.Span) : null;
 
-    /// <summary>Parses the outcome sums in a stored envelope, which was verified before it was stored.</summary>
+    /// <summary>Parses the success and failure counts in a stored envelope. The envelope was already verified before it was stored.</summary>
     internal static IReadOnlyList<(string Capability, OutcomeSums Sums)>? ReadStoredDelta(string author, byte[] envelope) =>
         Parse(Envelope.Parser, envelope) is { } stored ? ParseSums(author, stored.Payload.Span) : null;
 

@@ -14,7 +14,7 @@ internal static class MatrixMessages
     /// <summary>Requests the scores of the capabilities that match a query. The reply is <see cref="Scores"/>.</summary>
     public sealed record Score(string Query);
 
-    /// <summary>The scores of all capabilities that any ranker found, by capability id.</summary>
+    /// <summary>A reply with the score of every capability that matched the query, keyed by capability id.</summary>
     public sealed record Scores(IReadOnlyDictionary<string, Match> ById);
 
     /// <summary>How well a capability matches a query.</summary>
@@ -22,9 +22,9 @@ internal static class MatrixMessages
     /// <param name="Evidence">The evidence of relevance that does not depend on keywords, such as successes on similar queries, from 0 to 1.</param>
     public readonly record struct Match(double Score, double Evidence);
 
-    /// <summary>Requests a hash for comparing the models of two peers. The reply is <see cref="Digest"/>.</summary>
+    /// <summary>Requests a hash of the shared tool outcomes, for checking whether two peers have the same data. The reply is <see cref="Digest"/>.</summary>
     public sealed record GetDigest;
 
-    /// <summary>A hash of the part of the model that is shared between peers.</summary>
+    /// <summary>A reply with a hash of the tool outcomes that are shared between peers.</summary>
     public sealed record Digest(byte[] Sha256);
 }

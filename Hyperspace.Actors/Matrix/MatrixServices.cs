@@ -29,6 +29,8 @@ internal sealed record MatrixServices(
     TextEmbedder? Embedder
 )
 {
-    /// <summary>Creates the writer that mirrors <see cref="MatrixStore.Shared"/> to the peer's database, or null if only the local file is used.</summary>
+    /// <summary>
+    /// A factory for the writer that mirrors the <see cref="MatrixStore.Shared"/> tables to the peer's database. Null if only the local file is used.
+    /// </summary>
     public Func<StoreOutboxWriter>? RowWriterFactory { get; init; }
 }

@@ -9,8 +9,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// The complete state of the matrix, backed by its store. Changes reach the file with the next <see cref="MatrixStore.Commit"/>, and a new instance on the same
-/// file resumes from there. This type does not depend on actors, the network or a clock, and is not thread-safe.
+/// The complete state of the capability matrix, backed by a SQLite file. Changes are saved by the next <see cref="MatrixStore.Commit"/>, and a new instance
+/// loads the last saved state. This type does not depend on actors, the network or a clock, and is not thread-safe.
 /// </summary>
 internal sealed class MatrixState : IDisposable
 {
@@ -57,7 +57,7 @@ internal sealed class MatrixState : IDisposable
     /// <summary>The backing store.</summary>
     public MatrixStore Store { get; }
 
-    /// <summary>The outcome sums of every author.</summary>
+    /// <summary>Every author's success and failure counts for each capability.</summary>
     public MatrixModel Model => _model;
 
     /// <summary>The index of signed envelopes that can be forwarded to other peers.</summary>
@@ -72,10 +72,10 @@ internal sealed class MatrixState : IDisposable
     /// <summary>This peer's latest outcomes.</summary>
     public LocalOutcomes LocalOutcomes { get; private set; }
 
-    /// <summary>The accuracy statistics that select the best ranker mixture.</summary>
+    /// <summary>The accuracy statistics that determine how the scores of the different rankers are weighted.</summary>
     public Fusion Fusion { get; private set; }
 
-    /// <summary>The capabilities that have unpublished local outcomes.</summary>
+    /// <summary>The capabilities for which this peer has recorded outcomes that it has not published yet.</summary>
     public IEnumerable<string> Unpublished =>
         _model.GetSums(_localPeerId).Where(s => s.Value.Outcomes > Proofs.GetProvenOutcomeCount(_localPeerId, s.Key)).Select(s => s.Key);
 
@@ -86,14 +86,17 @@ internal sealed class MatrixState : IDisposable
         return _ranker.Search(query, types, limit, Fusion.GetBestMixture(embedded.Count > 0), embedded);
     }
 
-    /// <summary>Returns the scores of all capabilities that any ranker found for a query.</summary>
+    /// <summary>Returns the score of every capability that matches a query.</summary>
     public IReadOnlyDictionary<string, MatrixMessages.Match> Score(string query, IReadOnlyList<Scored> embedded)
     {
         UpdateWeights();
         return _ranker.Scores(query, Fusion.GetBestMixture(embedded.Count > 0), embedded);
     }
 
-    /// <summary>Records a local outcome. Returns the number of local outcomes for the capability, or 0 if the outcome could not be recorded.</summary>
+    /// <summary>
+    /// Records a success or failure that this peer observed for a capability. Returns the number of local outcomes for the capability, or 0 if the outcome
+    /// could not be recorded.
+    /// </summary>
     public ulong Learn(string capability, string query, bool good, IReadOnlyList<Scored> embedded)
     {
         EvaluateMixtures([(capability, good)], query, embedded);
@@ -101,8 +104,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Records the outcomes of a local run, which all share one query. Each capability in the run counts as one trial of the mixtures, evaluated before any
-    /// outcome is recorded. Returns the capabilities for which an outcome was recorded.
+    /// Records the tool outcomes of a local run, which all share one query. Before recording them, tests how well each weighting of the rankers would have
+    /// ranked each capability in the run. Returns the capabilities for which an outcome was recorded.
     /// </summary>
     public IReadOnlyCollection<string> Learn(IReadOnlyList<CapabilityOutcome> outcomes, string query, IReadOnlyList<Scored> embedded)
     {
@@ -112,7 +115,7 @@ internal sealed class MatrixState : IDisposable
         return outcomes.Where(o => RecordOutcome(o.Id, terms, o.Ok) > 0).Select(o => o.Id).ToHashSet(StringComparer.Ordinal);
     }
 
-    /// <summary>Applies another author's vote. The author's next delta provides the proof.</summary>
+    /// <summary>Applies another author's vote. The vote is provisional until the author publishes signed counts that include it.</summary>
     /// <param name="author">The author of the vote.</param>
     /// <param name="vote">The vote to apply.</param>
     /// <param name="mayValidate">
@@ -141,7 +144,10 @@ internal sealed class MatrixState : IDisposable
         return result;
     }
 
-    /// <summary>Merges a verified delta, which may be one that this peer published and later lost. Returns whether the delta contained new data.</summary>
+    /// <summary>
+    /// Merges an author's signed and verified outcome counts (a delta). The author can be this peer, if it has lost data that it published earlier. Returns
+    /// whether the delta contained new data.
+    /// </summary>
     public bool Merge(SignedEnvelope envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
     {
         var (author, key) = (envelope.Author.ToString(), MatrixProofs.GetKey(envelope));
@@ -178,7 +184,7 @@ internal sealed class MatrixState : IDisposable
         return hasChanges;
     }
 
-    /// <summary>Returns the requested envelopes, up to a size limit. The store is read only for keys that it contains.</summary>
+    /// <summary>Returns the requested envelopes, up to a size limit. Unknown keys are skipped without reading from disk.</summary>
     /// <param name="wanted">The keys of the requested envelopes.</param>
     /// <param name="maxSize">The number of bytes after which no further envelope is added.</param>
     public IEnumerable<byte[]> GetEnvelopes(IEnumerable<ulong> wanted, int maxSize)
@@ -210,7 +216,9 @@ internal sealed class MatrixState : IDisposable
         return valid.Count(capability => !Index.Put(capability, offered.Expires.ToUnixTimeMilliseconds()));
     }
 
-    /// <summary>Returns and resets the tally of how well other authors predicted the local outcomes since the last call. The tally is not persisted.</summary>
+    /// <summary>
+    /// Returns how well other authors predicted this peer's outcomes since the last call, and resets those statistics. The statistics are not persisted.
+    /// </summary>
     public IReadOnlyList<Replay> TakePredictions()
     {
         IReadOnlyList<Replay> predictions = [.. _predictions.Select(f => new Replay(f.Key, f.Value.For, f.Value.Against))];
@@ -218,17 +226,19 @@ internal sealed class MatrixState : IDisposable
         return predictions;
     }
 
-    /// <summary>Returns how well each other author's outcomes agree with the local outcomes.</summary>
+    /// <summary>Returns, for each of the other authors, how well that author's outcomes agree with this peer's outcomes.</summary>
     public IReadOnlyList<Replay> Replay() => LocalOutcomes.Count == 0 ? [] : LocalOutcomes.Replay(_model, _localPeerId, _outcomes.Rarity);
 
-    /// <summary>Returns how well each other author's recently published outcomes agree with the local outcomes.</summary>
+    /// <summary>Returns, for each of the other authors, how well that author's recent outcomes agree with this peer's outcomes.</summary>
     public IReadOnlyList<Replay> ReplayRecent()
     {
         _recent.Update(_model);
         return LocalOutcomes.Count == 0 ? [] : LocalOutcomes.Replay(_model, _localPeerId, _outcomes.Rarity, _recent.GetBaseline);
     }
 
-    /// <summary>Returns the other authors' outcomes in a form for comparing the authors with each other.</summary>
+    /// <summary>
+    /// Returns each author's positive or negative opinion of each capability, per query term, so that authors can be compared. This peer is excluded.
+    /// </summary>
     public IReadOnlyList<AuthorOpinions> GetOpinions()
     {
         var authors = _model.OtherAuthors.Order(StringComparer.Ordinal).ToList();

@@ -4,10 +4,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Stores the authors' outcome sums, their proofs and the signed envelopes.</summary>
+/// <summary>Stores each author's success and failure counts, and the signed envelopes that prove them.</summary>
 internal sealed partial class MatrixStore
 {
-    /// <summary>Writes one author's sums for a capability. Empty sums are deleted.</summary>
+    /// <summary>Writes one author's success and failure counts for a capability. The row is deleted if the counts are empty.</summary>
     public void PutSums(string author, string capability, OutcomeSums sums)
     {
         if (sums.Outcomes == 0)
@@ -25,7 +25,10 @@ internal sealed partial class MatrixStore
         }
     }
 
-    /// <summary>Loads the sums of all authors into a model and returns their proofs. Orphaned proofs and envelopes are deleted.</summary>
+    /// <summary>
+    /// Loads every author's outcome counts into a model, and returns an index of the signed envelopes that prove the counts. Index entries and envelopes that
+    /// are no longer referenced are deleted.
+    /// </summary>
     public MatrixProofs LoadSums(MatrixModel model)
     {
         Write(
@@ -78,7 +81,7 @@ internal sealed partial class MatrixStore
         }
     }
 
-    /// <summary>Records that an envelope proves an author's sums for a capability.</summary>
+    /// <summary>Records which signed envelope contains an author's outcome counts for a capability.</summary>
     public void PutProof(string author, string capability, ulong outcomes, ulong key) =>
         Write(
             "INSERT OR REPLACE INTO proofs VALUES ($author, $capability, $outcomes, $key)",
@@ -88,7 +91,7 @@ internal sealed partial class MatrixStore
             ("$key", unchecked((long)key))
         );
 
-    /// <summary>Deletes the proof of an author's sums for a capability.</summary>
+    /// <summary>Deletes the link from an author's outcome counts for a capability to the envelope that proves them.</summary>
     public void RemoveProof(string author, string capability) =>
         Write("DELETE FROM proofs WHERE author = $author AND capability = $capability", ("$author", author), ("$capability", capability));
 

@@ -9,8 +9,9 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// The matrix's SQLite store. The store contains the known capabilities with their full-text index, every author's outcome sums, and the local outcomes. All
-/// writes join one transaction, which <see cref="Commit"/> ends. Committed data survives a process crash. This type is not thread-safe.
+/// The SQLite store of the capability matrix. It contains the known capabilities with their full-text index, every author's success and failure counts, and
+/// this peer's latest outcomes. All writes are part of one transaction until <see cref="Commit"/> is called. Committed data survives a process crash. This type
+/// is not thread-safe.
 /// </summary>
 internal sealed partial class MatrixStore : IDisposable
 {
@@ -93,7 +94,7 @@ internal sealed partial class MatrixStore : IDisposable
         return Connect(path);
     }
 
-    /// <summary>Loads the rows from the peer's database and mirrors all later changes to it. Call this method before any other.</summary>
+    /// <summary>Loads the rows from the peer's database, and mirrors all later changes to that database. Call this method before any other.</summary>
     /// <param name="createRowWriter">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
     public void AttachDatabase(Func<StoreOutboxWriter>? createRowWriter)
@@ -129,7 +130,7 @@ internal sealed partial class MatrixStore : IDisposable
         Write("DELETE FROM outcomes WHERE number <= (SELECT max(number) FROM outcomes) - $most", ("$most", LocalOutcomes.Capacity));
     }
 
-    /// <summary>Marks a local run as learned from. Returns false if the run was already marked.</summary>
+    /// <summary>Records that the outcomes of a local run have been processed. Returns false if this was already recorded.</summary>
     public bool PutRun(string id)
     {
         if (Write("INSERT OR IGNORE INTO runs (id) VALUES ($id)", ("$id", id)) == 0)
@@ -212,7 +213,10 @@ internal sealed partial class MatrixStore : IDisposable
         return command;
     }
 
-    /// <summary>Opens the file without renaming it on failure. The code that manages store mirrors renames the file and reports it.</summary>
+    /// <summary>
+    /// Opens the SQLite file when it is mirrored to the peer's database. This method does not rename an unusable file, because the mirroring code renames it
+    /// and reports the problem.
+    /// </summary>
     private static SqliteConnection OpenMirror(string path)
     {
         try

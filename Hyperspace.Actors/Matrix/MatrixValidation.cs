@@ -44,8 +44,7 @@ internal static class MatrixValidation
         };
 
     /// <summary>
-    /// Returns whether an outcome can be learned from. The capability id must be valid, and the query must be within the length limit and contain a searchable
-    /// word.
+    /// Returns whether an outcome can be recorded. The capability id must be valid. The query must be within the length limit and contain a searchable word.
     /// </summary>
     public static bool CanLearn(string capability, string query) =>
         MatrixGossip.IsCapabilityId(capability) && query.Length <= MatrixGossip.MaxQueryLength && MatrixTerms.Tokenize(query).Any();

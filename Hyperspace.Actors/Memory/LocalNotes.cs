@@ -52,7 +52,7 @@ internal sealed class LocalNotes
     /// <summary>Whether any private note can be decrypted with the current key.</summary>
     public bool HasPrivate => _private.Notes.Any(note => note.IsReadable);
 
-    /// <summary>The vnodes that contain this peer's records.</summary>
+    /// <summary>The vnodes (partitions of the distributed memory) that contain this peer's records.</summary>
     public IReadOnlyCollection<int> Vnodes => _vnodes.Keys;
 
     private IEnumerable<NoteInfo> Notes => _private.Notes.Concat(_shared.Notes).Where(note => note.IsReadable);
@@ -60,7 +60,7 @@ internal sealed class LocalNotes
     /// <summary>Returns the ids of this peer's records on a vnode.</summary>
     public IReadOnlyList<string> GetRecordIds(int vnode) => _vnodes.TryGetValue(vnode, out var ids) ? [.. ids] : [];
 
-    /// <summary>Returns a note and the id of its replacement, or null if the note does not exist.</summary>
+    /// <summary>Returns a note and, if it was replaced, the id of the newer note. Returns null if the note does not exist.</summary>
     public (NoteInfo Note, bool Shared, string? ReplacedBy)? Find(string id) =>
         _private.Find(id) is { } privateNote ? (privateNote, false, _private.GetReplacementId(privateNote))
         : _shared.Find(id) is { } shared ? (shared, true, _shared.GetReplacementId(shared))
@@ -77,7 +77,7 @@ internal sealed class LocalNotes
     public (RecallResult Private, RecallResult Shared) Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit) =>
         (_private.Search(terms, filter, now, limit), _shared.Search(terms, filter, now, limit));
 
-    /// <summary>Returns whether this peer has forgotten one of its shared notes.</summary>
+    /// <summary>Returns whether this peer has deleted the given shared note, which it authored.</summary>
     public bool HasForgotten(ItemRecord item) => _shared.HasForgotten(item);
 
     /// <summary>Removes expired notes. Returns the change to write to disk.</summary>

@@ -189,8 +189,8 @@ internal sealed partial class MemoryActor
     }
 
     /// <summary>
-    /// Reads a shared note from any author. Returns null if the note is private, has expired, or was forgotten by this peer. The last check is needed because a
-    /// replica may not have received the deletion yet.
+    /// Reads a shared note from any author. Returns null if the note is private, has expired, or was deleted by this peer. Deletions are checked locally
+    /// because a replica may not have received them yet.
     /// </summary>
     private MemoryNote? ReadShared(ItemRecord item, string? replacedBy) =>
         item.Item.Open is { } content && !item.IsExpired(_services.Time.GetUtcNow()) && !_notes.HasForgotten(item)
@@ -213,7 +213,7 @@ internal sealed partial class MemoryActor
 
     private static string GetNoteId(NoteInfo note) => NoteId.Format(note.Scope.Vnode, note.Id);
 
-    /// <summary>A recall query in progress.</summary>
+    /// <summary>A note search that is in progress.</summary>
     /// <param name="Query">The original query text.</param>
     /// <param name="Terms">The query's terms.</param>
     /// <param name="Filter">The filter that notes must match.</param>

@@ -3,7 +3,9 @@ using Hyperspace.Actors.Memory.Records;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Repairs the replicas of this peer's notes after a replication failure or a change in a vnode's replica peers.</summary>
+/// <summary>
+/// Sends this peer's notes to replicas that are missing them. This is needed after replication fails or when different peers become the replicas.
+/// </summary>
 internal sealed partial class MemoryActor
 {
     private const int RetryIntervals = 3;

@@ -13,8 +13,8 @@ using Hyperspace.Contracts.Memory;
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// Manages this peer's own notes. The actor stores every note on the local disk, replicates it to other peers, and searches either the local notes or the notes
-/// shared by all peers. Commands are stashed until the notes have been loaded from disk.
+/// Manages this peer's own notes. The actor stores every note on the local disk and replicates it to other peers. It can search either the local notes or the
+/// notes shared by all peers. Commands are stashed until the notes have been loaded from disk.
 /// </summary>
 internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedStash
 {
@@ -120,7 +120,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         FetchAuthoredRecordsAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
     }
 
-    /// <summary>Fetches the records that this peer authored from all ring members.</summary>
+    /// <summary>Asks every peer that hosts replicas for the records that this peer authored.</summary>
     private async Task<IReadOnlyList<MemoryRecord>> FetchAuthoredRecordsAsync()
     {
         var pages = new List<IReadOnlyList<ReadOnlyMemory<byte>>>();
@@ -152,7 +152,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         _services.Store.WriteAsync(change).PipeTo(Sender, Self, () => restored, HandleWriteFailure);
     }
 
-    /// <summary>Executes a decision by writing its records to the local disk, then to the replicas, and sends the reply.</summary>
+    /// <summary>Writes a command's records to the local disk, then to the replicas, and then sends the reply.</summary>
     private void PersistAndReply<TReply>(
         MemoryDecision decision,
         Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, TReply> reply
@@ -199,8 +199,8 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     }
 
     /// <summary>
-    /// Stores records in the local replica if this peer is a replica for the vnode, because other peers then query it. Returns false if the replica rejected
-    /// the records or timed out.
+    /// Stores records in this peer's own replica of their vnode, if it hosts one, so that searches by other peers find them. Returns false if the replica
+    /// rejected the records or timed out.
     /// </summary>
     private async Task<bool> StoreInLocalReplicaAsync(int vnode, IReadOnlyList<MemoryRecord> records)
     {
@@ -247,7 +247,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private sealed record Fetched(IReadOnlyList<MemoryRecord> Records, int Before);
 
     /// <summary>
-    /// Restarts the actor after a write failure. Writes in the same commit fail together, so failures from a previous actor instance are ignored.
+    /// Restarts the actor after a write failure. One failed commit can produce several failure messages, so those from before the last restart are ignored.
     /// </summary>
     private void Restart(WriteFailed failed, string message)
     {

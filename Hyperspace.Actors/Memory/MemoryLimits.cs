@@ -3,19 +3,24 @@ namespace Hyperspace.Actors.Memory;
 /// <summary>The limits of the distributed memory. The record limits are part of the protocol, and every peer rejects records that exceed them.</summary>
 internal static class MemoryLimits
 {
-    /// <summary>The number of vnodes in the ring. There are far more vnodes than peers, so a joining peer takes a small share from every other peer.</summary>
+    /// <summary>
+    /// The number of virtual nodes (vnodes), which are the partitions that notes are stored in. There are far more vnodes than peers, so a joining peer takes a
+    /// small share from every other peer.
+    /// </summary>
     public const int VnodeCount = 750;
 
     /// <summary>The number of replicas of each vnode, each on a different peer.</summary>
     public const int ReplicationFactor = 3;
 
     /// <summary>
-    /// The number of peers, other than the author, that must have a note on disk before the write is acknowledged. This quorum tolerates the loss of one of
-    /// them.
+    /// The number of peers, other than the author, that must have a note on disk before the write is acknowledged. The note then survives the loss of one of
+    /// those peers.
     /// </summary>
     public const int WriteQuorum = 2;
 
-    /// <summary>The number of peers in a vnode's preference list. Later peers accept records while earlier peers are unavailable.</summary>
+    /// <summary>
+    /// The number of peers in the ranked list of hosts for a vnode. Peers further down the list accept records while those above them are unavailable.
+    /// </summary>
     public const int PreferenceListLength = 8;
 
     /// <summary>The maximum length of a note, in characters. Store longer texts as several notes, which can then be found individually.</summary>
@@ -27,10 +32,12 @@ internal static class MemoryLimits
     /// <summary>The maximum length of a tag or session id, in characters.</summary>
     public const int MaxNameLength = 128;
 
-    /// <summary>The maximum size of an envelope, in bytes. The limit fits the longest note, encrypted, with four bytes per character.</summary>
+    /// <summary>
+    /// The maximum size of an envelope, in bytes. This is enough for an encrypted note of the maximum length, even at four bytes per character.
+    /// </summary>
     public const int MaxEnvelopeBytes = 4 * MaxContentLength + 16 * 1024;
 
-    /// <summary>The maximum number of note ids in one forget record.</summary>
+    /// <summary>The maximum number of notes that one deletion record can delete.</summary>
     public const int MaxIdsPerRecord = 1024;
 
     /// <summary>The maximum number of records in one put request between peers.</summary>

@@ -4,7 +4,7 @@ using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Declares the persistent data of the memory primitive.</summary>
+/// <summary>Declares the persistent data of the distributed memory.</summary>
 public static class MemoryStores
 {
     /// <inheritdoc cref="StoreManifest"/>

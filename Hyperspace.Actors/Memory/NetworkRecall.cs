@@ -7,7 +7,10 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Sends a query to replicas that together cover all vnodes, and merges their results as if they came from one index.</summary>
+/// <summary>
+/// Searches the notes of the whole network. The query is sent to enough replicas to cover every partition (vnode), and their results are merged as if they came
+/// from one index.
+/// </summary>
 /// <param name="services">The shared memory services.</param>
 /// <param name="replicaClient">The client for calling replica peers.</param>
 internal sealed class NetworkRecall(MemoryServices services, ReplicaClient replicaClient)
@@ -85,7 +88,10 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
         return await RankAsync(peerResults, local.Value.Private, local.Value.Shared, baseRequest, wanted, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the number of full records that a replica should enclose: twice its expected share of the top results, plus a small margin.</summary>
+    /// <summary>
+    /// Returns the number of full notes that a replica should include in its search reply. This is twice the number of top results that the replica is expected
+    /// to have, plus a small margin.
+    /// </summary>
     private static int GetEnclosedRecordCount(ReplicaQuery query, int wanted)
     {
         var searched = query.Vnodes.Count + query.Uncounted.Count - query.Searched.Count;
@@ -93,8 +99,8 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
     }
 
     /// <summary>
-    /// Ranks all candidates. If a peer returns a record that fails verification, all of its results are discarded, because forged notes would displace real
-    /// notes.
+    /// Ranks all candidates. If a peer returns a record that fails verification, all results from that peer are discarded. Otherwise, forged notes could
+    /// displace real notes.
     /// </summary>
     private async Task<Result> RankAsync(
         List<PeerResult> peerResults,
@@ -159,8 +165,8 @@ internal sealed class NetworkRecall(MemoryServices services, ReplicaClient repli
         : null;
 
     /// <summary>
-    /// Queries a replica again for all records, because more of its candidates ranked among the best than expected. Returns null if the replica withholds
-    /// records. If the replica does not respond, the records that it already sent are used.
+    /// Repeats a query and asks the replica to include the full note for every hit. This is needed when the replica has more of the top results than expected.
+    /// Returns null if the replica omits any note. If the replica does not respond, the notes that it already sent are used.
     /// </summary>
     private async Task<PeerResult?> QueryWithAllRecordsAsync(PeerResult peerResult, MemoryRecallRequest baseRequest, CancellationToken cancellationToken) =>
         await QueryAsync(peerResult.Query, baseRequest, records: 0, cancellationToken).ConfigureAwait(false) is { } reply

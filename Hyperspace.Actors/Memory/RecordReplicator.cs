@@ -6,7 +6,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Replicates this peer's own records to the replica peers of their vnodes.</summary>
+/// <summary>Sends this peer's own records to the peers that host their replicas.</summary>
 /// <param name="services">The shared memory services.</param>
 /// <param name="replicaClient">The client for calling replica peers.</param>
 internal sealed class RecordReplicator(MemoryServices services, ReplicaClient replicaClient)
@@ -23,8 +23,8 @@ internal sealed class RecordReplicator(MemoryServices services, ReplicaClient re
     public sealed record ReplicationResult(int ReplicaCount, bool IsComplete, Refusal? Refusal);
 
     /// <summary>
-    /// Returns a vnode's preference list without this peer, and the number of remote replicas that are required. The list has the replicas first, followed by
-    /// their fallbacks.
+    /// Returns the other peers that can store a vnode's records, and the number of them that must do so. The vnode's replicas are listed first, followed by
+    /// fallback peers.
     /// </summary>
     public (IReadOnlyList<PeerId> Line, int Wanted) GetReplicationTargets(int vnode)
     {
@@ -41,11 +41,11 @@ internal sealed class RecordReplicator(MemoryServices services, ReplicaClient re
         );
     }
 
-    /// <summary>Writes records to a vnode's replicas. For each replica that fails, the next peer in the preference list is used.</summary>
+    /// <summary>Writes records to a vnode's replicas. For each replica that fails, the next fallback peer is used.</summary>
     public Task<ReplicationResult> PutAsync(int vnode, IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken) =>
         ReplicateAsync(vnode, peer => replicaClient.PutAsync(peer, records, cancellationToken), cancellationToken);
 
-    /// <summary>Sends a vnode's replicas whichever of the given records they are missing.</summary>
+    /// <summary>Checks which of the given records each replica of a vnode is missing, and sends those records.</summary>
     public Task<ReplicationResult> RepairAsync(int vnode, IReadOnlyList<string> ids, CancellationToken cancellationToken) =>
         ReplicateAsync(
             vnode,

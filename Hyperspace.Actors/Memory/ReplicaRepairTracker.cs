@@ -1,14 +1,15 @@
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>An attempt to send a vnode's replicas the local records that they are missing.</summary>
+/// <summary>An attempt to send this peer's records to the replicas of a vnode that are missing them.</summary>
 /// <param name="Vnode">The vnode to repair.</param>
 /// <param name="Replicas">The vnode's replica peers when the attempt began.</param>
 /// <param name="Failures">The vnode's failure count when the attempt began.</param>
 internal sealed record RepairAttempt(int Vnode, string Replicas, int Failures);
 
 /// <summary>
-/// Tracks which vnodes have this peer's records fully replicated and which need repair. A vnode needs repair after a failure or when its replica peers change.
-/// Repairs run one at a time, and a replica that is down or full delays only its own vnodes. This type is not thread-safe and does no I/O.
+/// Tracks the vnodes whose replicas may be missing some of this peer's records and therefore need repair. A vnode needs repair after a failure or when its
+/// replica peers change. Repairs run one at a time. A replica that is down or full delays only the vnodes that it hosts. This type is not thread-safe and does
+/// no I/O.
 /// </summary>
 /// <param name="retryDelay">The delay before a vnode is retried after a failure.</param>
 internal sealed class ReplicaRepairTracker(TimeSpan retryDelay)

@@ -54,7 +54,7 @@ public static class MicropaymentsExtensions
                 }
             );
 
-    /// <summary>Registers only the payer and payee channel regions, which run in every process of a cluster.</summary>
+    /// <summary>Registers only the shard regions for payer and payee channels. These regions run in every process of a cluster.</summary>
     /// <param name="builder">The actor system builder.</param>
     /// <param name="timeouts">The payer's timeouts and retry delays.</param>
     /// <param name="createCall">A factory for the function that makes RPC calls to payees.</param>

@@ -7,7 +7,9 @@ using OpenAI;
 
 namespace Hyperspace.Actors.Models;
 
-/// <summary>Creates the client that matches a model endpoint's API. The clients never retry, because their callers have fallbacks.</summary>
+/// <summary>
+/// Creates the right client for the API that a model endpoint uses. The clients never retry, because their callers have a fallback for failed requests.
+/// </summary>
 internal static class ModelClients
 {
     // The OpenAI package requires a key. The HTTP handler replaces this placeholder with the real key or removes it.

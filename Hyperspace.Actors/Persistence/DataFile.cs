@@ -8,7 +8,10 @@ public enum DataFileKind
     /// <summary>A small file that is copied as a whole.</summary>
     File,
 
-    /// <summary>A folder of small files, without subfolders. Failover copies only the files that have the extension <c>.json</c> or no extension.</summary>
+    /// <summary>
+    /// A folder of small files, without subfolders. When the folder is copied for failover, only files with the extension <c>.json</c> or with no extension are
+    /// included.
+    /// </summary>
     Folder,
 
     /// <summary>A SQLite database.</summary>
@@ -18,23 +21,25 @@ public enum DataFileKind
     Journal,
 }
 
-/// <summary>The operations that include an entry of the data directory.</summary>
+/// <summary>Specifies which operations, such as backup or export, include a file or folder of the data directory.</summary>
 [Flags]
 public enum DataFileUses
 {
     /// <summary>The entry is never copied, because it can be rebuilt or belongs to a single process.</summary>
     None = 0,
 
-    /// <summary>Backups include the entry. If it is a database, <c>doctor</c> also checks its integrity.</summary>
+    /// <summary>Backups include the entry. If the entry is a database, the <c>doctor</c> command also checks its integrity.</summary>
     Backup = 1,
 
-    /// <summary><c>cluster export</c> includes the file, because it must be the same in all processes of a peer.</summary>
+    /// <summary>The <c>cluster export</c> command includes the file, because the file must be the same in all processes of a peer.</summary>
     Export = 2,
 
-    /// <summary>The leader copies the file or folder to the peer's database, and the next leader restores it.</summary>
+    /// <summary>The peer's leader process copies the file or folder to the peer's database. After a failover, the new leader restores it from there.</summary>
     Failover = 4,
 
-    /// <summary>The file is an irreplaceable key. <c>doctor</c> reports a data directory that contains only some of these keys.</summary>
+    /// <summary>
+    /// The file is a key that cannot be replaced. The <c>doctor</c> command reports a problem if a data directory has some of these keys but not all.
+    /// </summary>
     RequiredKey = 8,
 }
 
@@ -45,16 +50,20 @@ public enum DataFileUses
 public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None, DataFileKind Kind = DataFileKind.File)
 {
     /// <summary>
-    /// Creates the key file in a data directory if it is missing. An export calls it, because creation on first use would give each process a different key.
+    /// A function that creates the key file in a data directory if the file is missing. It is called before keys are exported. Otherwise each process would
+    /// create its own, different key on first use.
     /// </summary>
     public Action<string>? EnsureCreated { get; init; }
 
-    /// <summary>The current schema version, or 0 if builds do not compare this file's version. A build must also read all earlier versions.</summary>
+    /// <summary>
+    /// The file's current schema version, or 0 if the file is left out of the compatibility check between builds. A build must also be able to read all earlier
+    /// versions.
+    /// </summary>
     public int FormatVersion { get; init; }
 
     /// <summary>Whether the entry is a SQLite database.</summary>
     public bool IsSqlite => Kind is DataFileKind.Database or DataFileKind.Journal;
 
-    /// <summary>Returns the tables that are stored in the peer's database. Null if the file has no shared tables.</summary>
+    /// <summary>A function that returns the file's tables that are also stored in the peer's database, or null if the file has no such tables.</summary>
     internal Func<SharedStore>? SharedTables { get; init; }
 }

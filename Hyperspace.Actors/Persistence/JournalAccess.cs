@@ -8,11 +8,14 @@ namespace Hyperspace.Actors.Persistence;
 /// <summary>Accesses a peer's journals directly, in SQLite or PostgreSQL as configured.</summary>
 public static class JournalAccess
 {
-    /// <summary>Declares the journal files, which all primitives share.</summary>
+    /// <summary>Declares the journal files, which all components of the peer share.</summary>
     public static StoreManifest Manifest =>
         new([.. SqliteJournals.Files.Select(journal => new DataFile(journal.File, DataFileUses.Backup, DataFileKind.Journal))]);
 
-    /// <summary>Returns whether a data directory contains journal files. The first start with a database migrates these files into the database.</summary>
+    /// <summary>
+    /// Returns whether a data directory contains journal files. When the peer first starts with a database configured, these files are migrated into the
+    /// database.
+    /// </summary>
     public static bool HasJournalFiles(string dataDirectory) => SqliteJournals.Files.Any(journal => File.Exists(Path.Combine(dataDirectory, journal.File)));
 
     /// <summary>

@@ -4,28 +4,33 @@ using Hyperspace.Actors.Persistence.SharedTables;
 namespace Hyperspace.Actors.Persistence;
 
 /// <summary>
-/// Declares the files, keys and journal formats of a component. Backup, key export, <c>doctor</c> and failover derive their lists from the manifests.
-/// Formats and shared tables are functions, so that reading a manifest does not initialize their types.
+/// Declares the files, keys and journal formats of a component. Backup, key export, failover and the <c>doctor</c> command use the manifests to find the files
+/// that they must handle. Journal formats and shared tables are declared as functions, so that reading a manifest does not run their static initializers.
 /// </summary>
 /// <param name="Files">The component's files and folders in the data directory.</param>
 public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
 {
-    /// <summary>The component's journal formats. Builds compare the names, so a name must never change.</summary>
+    /// <summary>
+    /// The component's journal formats, each with a name. A name must never change, because different builds compare these names to check that they are
+    /// compatible.
+    /// </summary>
     internal IReadOnlyList<(string Name, Func<JournalFormat> GetFormat)> JournalFormats { get; init; } = [];
 
     /// <summary>Merges manifests into a single manifest, preserving their order.</summary>
     public static StoreManifest Combine(params IReadOnlyList<StoreManifest> manifests) =>
         new([.. manifests.SelectMany(manifest => manifest.Files)]) { JournalFormats = [.. manifests.SelectMany(manifest => manifest.JournalFormats)] };
 
-    /// <summary>Returns the entries that an operation includes, ordered by kind and then by declaration.</summary>
+    /// <summary>
+    /// Returns the files and folders that an operation, such as backup, includes. They are ordered by kind and then in the order of declaration.
+    /// </summary>
     public IReadOnlyList<DataFile> GetFiles(DataFileUses use) => [.. Files.Where(file => file.Uses.HasFlag(use)).OrderBy(file => file.Kind)];
 
-    /// <summary>Returns the names of the entries of one kind that an operation includes.</summary>
+    /// <summary>Returns the names of the files or folders of one kind that an operation, such as backup, includes.</summary>
     public IReadOnlyList<string> GetNames(DataFileUses use, DataFileKind kind) => [.. GetFiles(use).Where(file => file.Kind == kind).Select(file => file.Name)];
 
     /// <summary>
-    /// Returns the name and version of every event, snapshot and file format, for example <c>state/session-begun:1</c>. A process becomes the leader only if
-    /// its build has every format of the earlier leaders.
+    /// Returns the name and version of every event, snapshot and file format, for example <c>state/session-begun:1</c>. A process can become the leader only if
+    /// its build supports every format that earlier leaders supported.
     /// </summary>
     public IReadOnlyList<string> GetFormats() =>
         [
@@ -34,7 +39,9 @@ public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
             SharedStore.Format,
         ];
 
-    /// <summary>Creates the local mirrors of all stores whose rows are in the peer's database, for a peer that uses a database.</summary>
+    /// <summary>
+    /// Creates the local SQLite copies (mirrors) of all stores that keep their rows in the peer's database. Applies only to a peer that uses a database.
+    /// </summary>
     /// <param name="dataDirectory">The directory that contains the mirror files.</param>
     /// <param name="log">Receives messages about the progress of long operations, synchronization failures, and mirror files that were moved aside.</param>
     public StoreMirrorSet CreateStoreMirrors(string dataDirectory, Action<string> log) =>

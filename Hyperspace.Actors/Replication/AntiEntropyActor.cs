@@ -10,8 +10,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Replicates one set of records. This actor passes gossiped records to the set's consumer and stores the records that the consumer merges. It also syncs the
-/// set with each neighbor that connects, and periodically with a random neighbor.
+/// Keeps one set of signed records in sync with other peers. Records that arrive by gossip are passed to the actor that uses them, and are stored once that
+/// actor has merged them. The set is also synced with each neighbor when it connects, and periodically with a random neighbor.
 /// </summary>
 internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
 {

@@ -1,7 +1,8 @@
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// A fixed-window rate limiter for the messages of each author. The number of authors per window is also limited, because identities are free to create.
+/// A fixed-window rate limiter for the messages of each author. The number of authors per window is also limited, because an attacker can create any number of
+/// peer identities.
 /// </summary>
 internal sealed class AuthorRateLimiter(int perWindow, TimeSpan window, int maxAuthors)
 {
@@ -9,8 +10,8 @@ internal sealed class AuthorRateLimiter(int perWindow, TimeSpan window, int maxA
     private DateTimeOffset _windowEnd = DateTimeOffset.MinValue;
 
     /// <summary>
-    /// Counts one message. Returns false if the author has reached its limit for the current window, or if the author is new and the maximum number of authors
-    /// is reached.
+    /// Counts one message. Returns false if the author has reached its limit for the current window. Also returns false for a new author if the window already
+    /// has the maximum number of authors.
     /// </summary>
     public bool TryAcquire(string author, DateTimeOffset now)
     {

@@ -1,13 +1,13 @@
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Orders the items of a bounded set so that no author can displace the rest. Every author's first item comes before any author's second item, and the same
-/// rule applies within each nested group. Truncating after every insertion keeps the same items as truncating once at the end, in any arrival order, because
-/// adding items never moves an existing item forward.
+/// Orders the items of a size-limited set so that no author can crowd out the others. Every author's first item comes before any author's second item. If an
+/// author's items are divided into groups, the same rule applies to those groups. Adding items never moves an existing item toward the front. The same items
+/// are therefore kept regardless of arrival order, and regardless of whether the set is truncated after every insertion or only once.
 /// </summary>
 internal static class FairShare
 {
-    /// <summary>Returns all items in retention order, with the first item to evict at the end.</summary>
+    /// <summary>Returns all items, sorted from most to least worth keeping. Evict items from the end.</summary>
     /// <param name="items">The items, which must be distinct according to <paramref name="bestFirst"/>.</param>
     /// <param name="bestFirst">A total order that puts the best item first.</param>
     /// <param name="keySelectors">The functions that return an item's group, from outermost to innermost (for example, author and then goal).</param>

@@ -4,13 +4,18 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>An immutable sorted set of record ids that provides range fingerprints for set reconciliation.</summary>
+/// <summary>
+/// An immutable sorted set of record ids. It computes a fingerprint for any range of ids, so that two peers can find out where their sets differ.
+/// </summary>
 internal sealed class IdSet
 {
     /// <summary>The length of an id in bytes.</summary>
     public const int IdBytes = 32;
 
-    /// <summary>The maximum number of ids that a range lists individually. A larger range is described by its buckets.</summary>
+    /// <summary>
+    /// The maximum number of ids that are listed individually when a range is described. A larger range is split into buckets by the next byte of the id, and
+    /// only each bucket's count and fingerprint are listed.
+    /// </summary>
     public const int MaxListedIds = 128;
 
     private const int FingerprintBytes = 16;
@@ -83,7 +88,10 @@ internal sealed class IdSet
         return at < Count && IdAt(at).SequenceEqual(id);
     }
 
-    /// <summary>Describes the range of ids that start with a prefix. A small range lists its ids, and a large range lists its buckets.</summary>
+    /// <summary>
+    /// Describes the ids that start with a prefix. If there are few such ids, the result lists them. Otherwise it groups them by their next byte and lists each
+    /// group's count and fingerprint.
+    /// </summary>
     public IdRange Describe(ReadOnlySpan<byte> prefix)
     {
         var (start, end) = GetRange(prefix);
@@ -116,7 +124,7 @@ internal sealed class IdSet
         return range;
     }
 
-    /// <summary>Returns true if this set's range for the prefix has the given count and fingerprint.</summary>
+    /// <summary>Returns true if the ids that start with the prefix have the given count and fingerprint.</summary>
     public bool HasSameRange(ReadOnlySpan<byte> prefix, uint count, ByteString fingerprint)
     {
         var (start, end) = GetRange(prefix);

@@ -1,7 +1,8 @@
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// An immutable set of the most recently added ids. The set retains at least a minimum number of ids, and at most twice that number plus the last batch added.
+/// An immutable set of the most recently added ids. The set always retains a configured minimum number of ids. Its size never exceeds twice that minimum plus
+/// the size of the last batch that was added.
 /// </summary>
 internal sealed class RecentIdSet
 {

@@ -5,16 +5,16 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Stores the signed records of one set unchanged, so that they can be served to neighbors. The store holds up to <see cref="MaxTrustedRecords"/> records from
-/// trusted authors and <see cref="MaxUntrustedRecords"/> from other authors. Eviction keeps every author's newest record before any author's second-newest. A
-/// lost store is restored from neighbors. This type is not thread-safe.
+/// Stores the signed records of one replicated set unchanged, so that they can be served to neighbors. The store holds up to <see cref="MaxTrustedRecords"/>
+/// records from trusted authors and <see cref="MaxUntrustedRecords"/> from other authors. When the store is full, the oldest records of the authors with the
+/// most records are evicted first. If the store is lost, its records are fetched again from neighbors. This type is not thread-safe.
 /// </summary>
 internal sealed class RecordStore : IDisposable
 {
-    /// <summary>The maximum number of records from trusted authors. This equals the number of ratings that a peer retains.</summary>
+    /// <summary>The maximum number of records from trusted authors. The value equals the maximum number of ratings that a peer retains.</summary>
     public const int MaxTrustedRecords = 16_384;
 
-    /// <summary>The maximum number of records from untrusted authors. The limit is low because identities are free to create.</summary>
+    /// <summary>The maximum number of records from untrusted authors. The limit is low because an attacker can create any number of peer identities.</summary>
     public const int MaxUntrustedRecords = 1024;
 
     private const string Schema = """

@@ -12,8 +12,8 @@ public delegate Validation RecordReader<T>(string topic, ReadOnlyMemory<byte> da
     where T : class;
 
 /// <summary>
-/// A group of topics that carry signed records of one kind. The topic validator verifies and parses each record once and attaches the result to the message,
-/// like validator data in go-libp2p-pubsub. Subscribers therefore do not repeat that work.
+/// A group of gossip topics that carry signed records of one kind. The topic validator verifies and parses each record and attaches the result to the message,
+/// so that subscribers do not repeat the work. This corresponds to validator data in go-libp2p-pubsub.
 /// </summary>
 /// <typeparam name="T">The type of the record in a message.</typeparam>
 /// <param name="read">The function that verifies and parses a message.</param>

@@ -21,7 +21,10 @@ internal sealed record ReplicatedSet(
     IActorRef Consumer
 );
 
-/// <summary>The number of gossiped records that are accepted per minute. A later sync fetches the records that exceed the limit.</summary>
+/// <summary>
+/// The number of gossiped records that are accepted from each author per minute. Records over the limit are dropped and are fetched by a later sync with a
+/// neighbor.
+/// </summary>
 /// <param name="PerTrustedAuthor">The limit for each trusted author.</param>
 /// <param name="PerUntrustedAuthor">The limit for each untrusted author.</param>
 internal sealed record GossipRateLimit(int PerTrustedAuthor, int PerUntrustedAuthor)

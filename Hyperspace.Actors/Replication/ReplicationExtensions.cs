@@ -17,8 +17,8 @@ internal static class ReplicationExtensions
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// Keeps sets of gossiped records in sync among neighbors, and registers the handler for <c>records.sync</c>. Call this method after the consuming actors
-    /// are registered. Requires the services <see cref="PeerOptions"/>, <see cref="ISwitch"/>, <see cref="IRpc"/> and <see cref="TimeProvider"/>.
+    /// Keeps sets of gossiped records in sync among neighbors, and registers the handler for <c>records.sync</c>. Call this method after registering the actors
+    /// that receive the records. Requires the services <see cref="PeerOptions"/>, <see cref="ISwitch"/>, <see cref="IRpc"/> and <see cref="TimeProvider"/>.
     /// </summary>
     /// <param name="builder">The peer's Akka configuration builder.</param>
     /// <param name="sets">A factory for the sets to replicate.</param>

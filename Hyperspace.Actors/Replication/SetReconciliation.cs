@@ -5,23 +5,27 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// The state machine for one sync with a neighbor. It produces requests and processes replies until all missing records have been requested or a limit is
-/// reached. Ranges with equal fingerprints are skipped, and other ranges are subdivided one prefix byte at a time. This type does no I/O.
+/// The state machine that finds and requests the records that a neighbor has and this peer lacks. It compares fingerprints of ranges of record ids, where a
+/// range is all ids with a common prefix. A range whose fingerprints match is skipped. Any other range is split by extending its prefix by one byte. The sync
+/// ends when all missing records have been requested or a limit is reached. This type does no I/O.
 /// </summary>
 internal sealed class SetReconciliation(string set, IdSet localIds, int maxRequestedIds = SetReconciliation.MaxEnvelopes)
 {
-    /// <summary>The maximum number of prefixes in a request.</summary>
+    /// <summary>The maximum number of id prefixes that one request can ask about.</summary>
     public const int MaxPrefixes = 256;
 
     /// <summary>The maximum number of ids in a request.</summary>
     public const int MaxIdsPerRequest = 1_024;
 
     /// <summary>
-    /// The maximum size in bytes of the ranges, and of the envelopes, in a reply. The first range and the first envelope are always included.
+    /// The size limit of a reply, in bytes. The limit applies separately to the reply's id ranges and to its records. The first range and the first record are
+    /// always included, even if they exceed the limit.
     /// </summary>
     public const int MaxReplyBytes = 512 * 1024;
 
-    /// <summary>The maximum number of envelopes that one sync fetches; their ids take about 16 MB. The next sync fetches the rest.</summary>
+    /// <summary>
+    /// The maximum number of records that one sync fetches. Tracking that many ids takes about 16 MB of memory. The next sync fetches the rest.
+    /// </summary>
     public const int MaxEnvelopes = 65_536;
 
     // Aborts a sync with a neighbor that keeps replying without ever finishing.
@@ -43,7 +47,7 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     /// <summary>The number of records found missing so far, including records that have since been fetched.</summary>
     public int MissingCount => _requested.Count;
 
-    /// <summary>The number of missing records that the neighbor has looked up so far.</summary>
+    /// <summary>The number of missing records for which the neighbor has answered so far, whether or not it still had them.</summary>
     public int FetchedCount => _requested.Count - _wanted.Count;
 
     /// <summary>Returns the next request to send, or null if the sync is finished or aborted.</summary>
@@ -108,7 +112,7 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     /// <summary>Returns true if this sync requested the envelope with the given id.</summary>
     public bool WasRequested(string id) => _requested.Contains(id);
 
-    /// <summary>Adds the ranges for the requested prefixes to a reply, up to the reply size limit.</summary>
+    /// <summary>Adds to a reply a description of the ids under each requested prefix, until the reply's size limit is reached.</summary>
     public static void AddRanges(IdSet ids, SetSyncRequest request, SetSyncReply reply)
     {
         var bytes = 0;

@@ -6,7 +6,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>Syncs sets with neighbors. The number of concurrent syncs is limited, as are the memory use and duration of each sync.</summary>
+/// <summary>Syncs sets of records with neighbors. The number of concurrent syncs is limited, and so are the memory use and duration of each sync.</summary>
 /// <param name="rpc">The RPC client for calling neighbors.</param>
 /// <param name="network">The switch that provides the connected peers.</param>
 /// <param name="method">The name of the RPC method for syncing.</param>

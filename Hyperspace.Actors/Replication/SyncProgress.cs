@@ -3,8 +3,8 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Reports the combined progress of concurrent syncs as one background work item. The item starts when the first missing record is found and ends when no sync
-/// is running.
+/// Reports the progress of all concurrent syncs as a single background job. The job starts when the first missing record is found and ends when no sync is
+/// running.
 /// </summary>
 /// <param name="begin">A function that starts the work item, or returns null if progress is not reported.</param>
 internal sealed class SyncProgress(Func<WorkItem?> begin)
@@ -57,7 +57,7 @@ internal sealed class SyncProgress(Func<WorkItem?> begin)
         private int _fetched;
         private int _missed;
 
-        /// <summary>Reports the cumulative numbers of records that this sync has fetched and has found missing.</summary>
+        /// <summary>Reports how many records this sync has found missing so far, and how many of them it has fetched.</summary>
         public void Report(int fetched, int missed)
         {
             progress.Add(fetched - _fetched, missed - _missed);

@@ -3,8 +3,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// The queue of neighbors to sync with, one at a time and in order of connection. Each neighbor is queued at most once. This type does no I/O and is not
-/// thread-safe.
+/// The queue of neighbors to sync with. Neighbors are synced one at a time, in the order in which they connected. Each neighbor is queued at most once. This
+/// type does no I/O and is not thread-safe.
 /// </summary>
 /// <param name="maxQueueLength">The maximum number of queued neighbors. Additional neighbors are left to the periodic sync.</param>
 internal sealed class SyncSchedule(int maxQueueLength = SyncSchedule.DefaultMaxQueueLength)

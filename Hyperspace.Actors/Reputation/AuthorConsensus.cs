@@ -3,7 +3,10 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>One author's outcomes, reduced to a positive or negative opinion per key.</summary>
+/// <summary>
+/// A summary of the outcomes that one peer has published. It holds a positive or negative opinion for each key, where a key is a hash of a capability and a
+/// search term.
+/// </summary>
 /// <param name="PeerId">The author's peer id.</param>
 /// <param name="Signs">The keys with the author's opinion of each, 1 or −1, sorted by key.</param>
 internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, int Sign)> Signs)
@@ -13,7 +16,8 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
     private const int MaxTotalKeys = 262_144;
 
     /// <summary>
-    /// Samples an author's opinions on at most 4,096 keys, or fewer when there are many authors. The same sampling order is used for every author.
+    /// Takes a sample of an author's opinions. The sample has at most 4,096 keys, or fewer when there are many authors. Keys are picked in the same order for
+    /// every author, so that the samples overlap.
     /// </summary>
     /// <param name="peerId">The author's peer id.</param>
     /// <param name="opinions">
@@ -33,7 +37,7 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
             ]
         );
 
-    /// <summary>Scrambles a key with the splitmix64 bijection, which removes any ordering among keys.</summary>
+    /// <summary>Scrambles a key with the splitmix64 function, so that keys sort in a pseudo-random order. Distinct keys stay distinct.</summary>
     private static ulong Mix(ulong key)
     {
         var mixed = (key ^ (key >> 30)) * 0xBF58476D1CE4E5B9;
@@ -43,14 +47,15 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
 }
 
 /// <summary>
-/// Compares authors with each other, for use while this peer has few outcomes of its own. Each author casts one weighted vote on every other author, regardless
-/// of how many outcomes it has published. Authors with nearly identical outcomes share a single vote unless other authors confirm them.
+/// Judges peers by comparing the outcomes that they published with each other. This is used while this peer has observed few outcomes itself. Each author casts
+/// one weighted vote for or against every other author, regardless of how many outcomes it has published. Authors with nearly identical outcomes share a single
+/// vote, unless authors outside their group agree with them.
 /// </summary>
 internal static class AuthorConsensus
 {
     /// <summary>
-    /// The maximum number of voting authors. The authors with the greatest weight are selected. Ties are broken at random, so an attacker cannot get onto the
-    /// jury by choosing a peer id.
+    /// The maximum number of authors that vote. The authors whose votes have the greatest weight are selected. Ties are broken at random, so an attacker cannot
+    /// get selected by choosing a particular peer id.
     /// </summary>
     public const int MaxJurySize = 96;
 
@@ -59,8 +64,9 @@ internal static class AuthorConsensus
     private const double FullVoteDeviations = 2;
 
     /// <summary>
-    /// Computes how many other authors confirm and contradict each author. A vote, from −1 to 1, is the confidence that two authors agree on the keys that they
-    /// share. Authors that are contradicted more than they are confirmed do not vote. Report the result under <see cref="ReplaySources.Consensus"/>.
+    /// Computes, for each author, how many other authors confirm it and how many contradict it. Each vote ranges from −1 (clear disagreement) to 1 (clear
+    /// agreement) and is based on the opinions that both authors have on the same keys. An author's vote counts only if that author is confirmed more than it
+    /// is contradicted. Report the counts under the source name <see cref="ReplaySources.Consensus"/>.
     /// </summary>
     /// <param name="authors">The distinct authors, excluding this peer.</param>
     /// <param name="random">The random number generator that breaks ties when the jury is selected.</param>
@@ -85,7 +91,10 @@ internal static class AuthorConsensus
         return [.. votes.Select((v, i) => TallyVotes(v, trustedShares)).Select((tally, i) => new Replay(authors[i].PeerId, tally.For, tally.Against))];
     }
 
-    /// <summary>Returns each juror's share of a vote: 1, or an equal fraction of the single vote that authors with nearly identical outcomes share.</summary>
+    /// <summary>
+    /// Returns the fraction of a vote that each voting author gets. This is normally 1. Authors with nearly identical outcomes split one vote equally, unless
+    /// authors outside their group agree with them.
+    /// </summary>
     private static double[] ComputeVoteShares(IReadOnlyList<(ulong Key, int Sign)>[] signs, int[] jury, double[][] votes)
     {
         var shares = Enumerable.Repeat(1.0, jury.Length).ToArray();
@@ -106,8 +115,8 @@ internal static class AuthorConsensus
         votes.Zip(shares, (vote, share) => new Tally(Math.Max(0, vote) * share, Math.Max(0, -vote) * share)).Aggregate(default(Tally), (sum, t) => sum + t);
 
     /// <summary>
-    /// Returns a vote from −1 to 1: how far the agreement of two authors deviates from chance, scaled so that a statistically significant deviation is a full
-    /// vote. Both lists must be sorted by key.
+    /// Returns how strongly two authors agree, from −1 to 1. The result is 0 if they agree as often as chance would predict. It reaches 1 or −1 when the
+    /// difference from chance is statistically significant. Both lists must be sorted by key.
     /// </summary>
     private static double ComputeVote(IReadOnlyList<(ulong Key, int Sign)> left, IReadOnlyList<(ulong Key, int Sign)> right)
     {
@@ -131,7 +140,8 @@ internal static class AuthorConsensus
     }
 
     /// <summary>
-    /// Creates a count sketch: a low-dimensional unit vector. The dot product of two sketches approximates the cosine similarity of the authors' opinions.
+    /// Compresses an author's opinions into a short unit vector, known as a count sketch. The dot product of two sketches approximates the cosine similarity of
+    /// the two authors' opinions.
     /// </summary>
     private static float[] CreateSketch(IReadOnlyList<(ulong Key, int Sign)> signs)
     {

@@ -7,19 +7,21 @@ internal interface ITrust
     long Version { get; }
 
     /// <summary>
-    /// Returns the weight of an author's experience, from 0 to 1. The weight is 0 for an author that is in quarantine or known to lie, and 1 for this peer.
+    /// Returns how much the outcomes that a peer publishes count, from 0 to 1. The weight is 1 for this peer itself. It is 0 for a peer that is known to lie,
+    /// or that is quarantined until its outcomes are confirmed.
     /// </summary>
     double GetWeight(string peerId);
 
     /// <summary>
-    /// Returns the earned part of <see cref="GetWeight"/>, from 0 to 1. The result is 0 if the weight is only provisional because no peer can confirm the
-    /// author yet.
+    /// Returns the part of <see cref="GetWeight"/> that is backed by evidence, from 0 to 1. While there are too few trusted peers to confirm a new author, the
+    /// author gets a provisional weight. This method returns 0 for such an author.
     /// </summary>
     double GetEarnedWeight(string peerId);
 
     /// <summary>
-    /// Returns the weight of an author's vote on other authors, from 0 to 1. Unverified authors lose this weight as local outcomes verify more authors, so
-    /// identities that confirm each other gain nothing.
+    /// Returns how much an author's vote counts when authors are compared with each other, from 0 to 1. An author is verified once it has correctly predicted
+    /// this peer's own outcomes. The more authors are verified, the less the votes of unverified authors count. Fake identities therefore gain nothing by
+    /// confirming each other.
     /// </summary>
     double GetWitnessWeight(string peerId);
 

@@ -7,8 +7,8 @@ internal static class ProviderScore
     public const double Unknown = 0.5;
 
     /// <summary>
-    /// Returns true if a peer meets a minimum reputation. Peers without negative evidence always pass. Otherwise a new peer would never be called and rated,
-    /// and a single successful call could exclude it.
+    /// Returns true if a peer meets a minimum reputation. A peer with no negative evidence always passes. Without this rule, a new peer would never be called
+    /// and so could never earn ratings. Even a peer with one successful call could still be below the minimum.
     /// </summary>
     public static bool MeetsMinimum(double reputation, double? minReputation, bool hasNegativeEvidence = true) =>
         minReputation is not { } minimum || !hasNegativeEvidence || reputation == Unknown || reputation >= minimum;

@@ -13,27 +13,33 @@ namespace Hyperspace.Actors.Reputation;
 /// </param>
 internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMicroUnits, DateTimeOffset PaidAt, ulong Stamp)
 {
-    /// <summary>The time when the payer signed the rating. Decay starts at this time and not at the receipt's time, which the payee controls.</summary>
+    /// <summary>
+    /// The time when the payer signed the rating. The rating loses weight with age, counted from this time. The receipt's time is not used, because the payee
+    /// controls it.
+    /// </summary>
     public DateTimeOffset RatedAt => Ratings.DecodeStamp(Stamp);
 
-    /// <summary>Whether the rating is automatic or from an agent, and which calls it applies to.</summary>
+    /// <summary>Specifies whether the rating was created automatically or by an agent, and which calls it applies to.</summary>
     public RatingScope Scope { get; init; }
 
-    /// <summary>A hex tag that is shared by the payer's calls in one session, or an empty string if the call had no session.</summary>
+    /// <summary>
+    /// A hex tag that identifies the payer's session, or an empty string if the call had no session. All calls in one session have the same tag.
+    /// </summary>
     public string Session { get; init; } = "";
 
     /// <summary>
-    /// Whether this entry is an agent's rating of multiple calls. Such an entry is stored in addition to the rating of the call whose receipt it carried.
+    /// Whether this entry is an agent's rating of a whole session or peer instead of a single call. Such a rating is published with the receipt of one call. It
+    /// is stored twice: as this entry, and as a rating of that call.
     /// </summary>
     public bool IsMultiCall => Scope is RatingScope.OfSession or RatingScope.OfPeer && PaidMicroUnits == 0;
 
     /// <summary>
-    /// The key that decides between two ratings of the same call; the greater key wins. An agent's rating takes precedence, then the later rating, then the
-    /// lower value.
+    /// The sort key that decides which of two ratings of the same call counts. The greater key wins. An agent's rating beats an automatic one. If that does not
+    /// decide, the later rating wins, and then the lower value.
     /// </summary>
     public (bool, ulong, double) Precedence => (Scope != RatingScope.Automatic, Stamp, -Value);
 
-    /// <summary>This rating as a multi-call entry, or null if it applies to a single call.</summary>
+    /// <summary>The entry that applies this rating to all calls of its session or peer, or null if the rating is for a single call.</summary>
     public RatingEntry? AsMultiCall =>
         Scope switch
         {
@@ -42,26 +48,36 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMic
             _ => null,
         };
 
-    /// <summary>Returns true if this multi-call rating applies to the given call.</summary>
+    /// <summary>Returns true if this rating of a whole session or peer applies to the given call.</summary>
     public bool Covers(RatingEntry call) => Scope == RatingScope.OfPeer ? Stamp >= call.Stamp : Session == call.Session;
 }
 
 /// <summary>
-/// The immutable ratings of one peer, by rater. The result is independent of ordering and duplicates, provided that there are at most
-/// <see cref="MaxUntrustedRaters"/> untrusted raters and <see cref="MaxTrustedRaters"/> trusted raters.
+/// An immutable collection of the ratings that one peer has received, grouped by rater. The contents are the same regardless of the order in which ratings
+/// arrive or how often they arrive. This holds as long as there are at most <see cref="MaxUntrustedRaters"/> untrusted raters and
+/// <see cref="MaxTrustedRaters"/> trusted raters.
 /// </summary>
 internal sealed record RatingBook
 {
     /// <summary>The maximum number of trusted raters. Beyond this limit, the raters that paid the least are evicted.</summary>
     public const int MaxTrustedRaters = 256;
 
-    /// <summary>The maximum number of untrusted raters. The limit is low because their combined weight is small and identities are free to create.</summary>
+    /// <summary>
+    /// The maximum number of untrusted raters. The limit is low because their ratings count for little and an attacker can create any number of peer
+    /// identities.
+    /// </summary>
     public const int MaxUntrustedRaters = 16;
 
-    /// <summary>The maximum number of single-call ratings, and of multi-call ratings, per rater. Beyond this limit, the oldest ratings are evicted.</summary>
+    /// <summary>
+    /// The maximum number of ratings per rater. The limit applies separately to ratings of single calls and to ratings of whole sessions or peers. Beyond this
+    /// limit, the oldest ratings are evicted.
+    /// </summary>
     public const int MaxPerRater = 16;
 
-    /// <summary>The amount in micro-units that a rater must have paid to have full weight. Smaller amounts count proportionally less.</summary>
+    /// <summary>
+    /// The total amount, in micro-units, that a rater must have paid for its ratings to count in full. If the rater paid less, its ratings count proportionally
+    /// less.
+    /// </summary>
     public const double FullWeightMicroUnits = 1_000_000;
 
     /// <summary>A book with no ratings.</summary>
@@ -143,8 +159,8 @@ internal sealed record RatingBook
     }
 
     /// <summary>
-    /// Returns the weighted sum of the ratings. Each trusted rater counts at most once, multiplied by its weight. All untrusted raters combined count at most
-    /// 0.25.
+    /// Returns the weighted sum of the ratings. All ratings from one trusted rater together count as at most one rating, multiplied by the rater's trust
+    /// weight. All untrusted raters together count as at most 0.25 of a rating.
     /// </summary>
     /// <param name="getWeight">A function that returns a rater's weight, from 0 to 1. An untrusted rater has weight 0.</param>
     /// <param name="now">The current time, used to decay older ratings.</param>

@@ -22,8 +22,8 @@ internal sealed record VerifiedReceipt(string Payee, DateTimeOffset PaidAt, Serv
     public string? SessionId { get; init; }
 
     /// <summary>
-    /// How much the paid call counts against the payee on this peer, from 0 to 1. The value is initially based on whether the call succeeded, and an agent's
-    /// rating replaces it.
+    /// How much the paid call counts as a failure in this peer's records about the payee, from 0 to 1. The value initially reflects whether the call succeeded.
+    /// If an agent rates the call, the rating replaces that value.
     /// </summary>
     public double FailureWeight { get; init; }
 }
@@ -34,7 +34,7 @@ internal sealed record VerifiedRating(string Ratee, string Rater, RatingEntry En
 /// <summary>Signs, validates and parses receipts and ratings. This type does no I/O.</summary>
 public static class Ratings
 {
-    /// <summary>The name of the replicated set, which also names its file.</summary>
+    /// <summary>The name of the replicated set of ratings. The set's file has the same name.</summary>
     internal const string SetName = "ratings";
 
     /// <summary>The maximum size in bytes of a rating's envelope, including the embedded receipt.</summary>
@@ -56,9 +56,9 @@ public static class Ratings
     private static readonly TimeSpan MaxSkew = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// The validator and reader for topics with the prefix <see cref="Topics.Reputation"/>. A rating must arrive on the parent topic or on the payee's topic. A
-    /// message that fails only the time checks is ignored without penalizing its forwarder, because a payee could date receipts so that its customers'
-    /// neighbors disagree about their validity.
+    /// The validator and reader for topics with the prefix <see cref="Topics.Reputation"/>. A rating must arrive on the general reputation topic or on the
+    /// payee's topic. If only its timestamps are unacceptable, the message is ignored and the peer that forwarded it is not penalized. Otherwise a payee could
+    /// get its customers penalized by choosing receipt times that some peers accept and others reject.
     /// </summary>
     internal static RecordTopic<VerifiedRating> Topic { get; } = new(Validate);
 
@@ -70,7 +70,7 @@ public static class Ratings
             : Validation.Accept;
     }
 
-    /// <summary>Creates and signs a payee's receipt for a call. The receipt refers only to that call.</summary>
+    /// <summary>Creates and signs a payee's receipt for a single call.</summary>
     internal static SignedEnvelope SealReceipt(PeerIdentity payee, PeerId payer, string requestId, string tool, Amount price, HybridTime time) =>
         SignedEnvelope.Seal(
             payee.Keys,
@@ -114,7 +114,7 @@ public static class Ratings
             time
         );
 
-    /// <summary>Returns true if a receipt was signed during the given call, allowing for clock skew, and has no expiry time.</summary>
+    /// <summary>Returns true if a receipt has no expiry time and was signed during the given call. The check allows for clock skew.</summary>
     internal static bool WasSignedDuring(VerifiedReceipt receipt, DateTimeOffset startedAt, DateTimeOffset endedAt) =>
         receipt.PaidAt >= startedAt - MaxSkew && receipt.PaidAt <= endedAt + MaxSkew && !HasExpiry(receipt.Bytes);
 
@@ -146,8 +146,8 @@ public static class Ratings
     }
 
     /// <summary>
-    /// Reads a rating from an untrusted envelope. Returns null and sets a reason if the rating or its receipt fails verification, exceeds a limit, is too old
-    /// or is dated in the future, or if the two do not match.
+    /// Reads a rating from an untrusted envelope. Returns null and sets a reason if the rating is invalid. The rating and its receipt must match each other,
+    /// pass verification and stay within the limits. Neither may be too old or dated in the future.
     /// </summary>
     internal static VerifiedRating? Read(ReadOnlyMemory<byte> data, DateTimeOffset now, out string reason)
     {
@@ -205,8 +205,8 @@ public static class Ratings
     }
 
     /// <summary>
-    /// Returns the reason that a rating's timestamps are unacceptable now, or an empty string if they are acceptable. The same rating may be acceptable on
-    /// another peer or at another time.
+    /// Checks a rating's timestamps against the current time. Returns the reason why they are unacceptable, or an empty string if they are acceptable. A rating
+    /// that fails here may still pass on another peer or at another time.
     /// </summary>
     private static string ValidateTime(VerifiedRating verified, DateTimeOffset now) =>
         verified.Entry switch
@@ -217,7 +217,7 @@ public static class Ratings
             _ => "",
         };
 
-    /// <summary>Creates the entry under which a rating is stored.</summary>
+    /// <summary>Creates the entry that represents a rating in storage.</summary>
     internal static RatingEntry CreateEntry(VerifiedReceipt receipt, double value, HybridTime time) =>
         new(receipt.Content.RequestId, value, receipt.Content.AmountMicro, receipt.PaidAt, EncodeStamp(time));
 
@@ -225,15 +225,18 @@ public static class Ratings
     private static ReadOnlySpan<byte> ComputeSessionTag(string session) =>
         SHA256.HashData(Encoding.UTF8.GetBytes("hyperspace-session:" + session)).AsSpan(0, SessionTagBytes);
 
-    /// <summary>Encodes a hybrid time as a single number with the same sort order.</summary>
+    /// <summary>Encodes a hybrid logical clock time as a single number that sorts in the same order.</summary>
     internal static ulong EncodeStamp(HybridTime time) => (time.WallMs << CounterBits) | Math.Min(time.Counter, (1u << CounterBits) - 1);
 
-    /// <summary>Decodes the time of a stamp, with millisecond precision.</summary>
+    /// <summary>Extracts the wall-clock time from an encoded hybrid logical clock time, with millisecond precision.</summary>
     internal static DateTimeOffset DecodeStamp(ulong stamp) => FromUnixMs(stamp >> CounterBits);
 
     private static DateTimeOffset FromUnixMs(ulong wallMs) => DateTimeOffset.FromUnixTimeMilliseconds((long)wallMs);
 
-    /// <summary>Opens an envelope as of its signing time. That time is validated separately, because clocks differ between peers.</summary>
+    /// <summary>
+    /// Verifies and parses an envelope without comparing its timestamps with the current time. The timestamps are checked separately, because clocks differ
+    /// between peers.
+    /// </summary>
     private static SignedEnvelope? Open(ReadOnlyMemory<byte> data, int maxBytes, string type, out string reason)
     {
         if (data.Length > maxBytes)

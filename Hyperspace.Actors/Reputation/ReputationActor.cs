@@ -13,8 +13,9 @@ using Hyperspace.Contracts.Transport;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// Records calls to other peers, their ratings and their agreement with local outcomes, and derives <see cref="CurrentTrust"/> from that evidence. This
-/// persistent actor also publishes ratings of paid calls by gossip. There is one instance per process.
+/// The persistent actor that collects evidence about other peers and computes <see cref="CurrentTrust"/> from it. The evidence consists of this peer's calls to
+/// them, the ratings they received, and how well their published outcomes match this peer's own. The actor also gossips this peer's ratings of paid calls.
+/// There is one instance per process.
 /// </summary>
 internal sealed class ReputationActor : JournaledActor, IWithTimers
 {
@@ -100,7 +101,10 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         Timers.StartPeriodicTimer(nameof(TrustUpdateInterval), TrustUpdateDue.Instance, TrustUpdateInterval);
     }
 
-    /// <summary>Throttles reports per source. The first report is applied immediately, and the last report of a burst is applied after a short delay.</summary>
+    /// <summary>
+    /// Handles a report of how well other peers' outcomes agree, throttling the reports from each source. The first report is applied immediately. Of the
+    /// reports that follow in quick succession, only the last is applied, after a short delay.
+    /// </summary>
     private void OnReplayed(ReputationCommands.Replayed command)
     {
         _pendingReplays[command.Source] = command with { Replays = [.. command.Replays.Take(MaxReplays)] };
@@ -133,7 +137,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>Persists the first call immediately and batches the calls of a burst into shared commits.</summary>
+    /// <summary>Records a finished call. The first call is persisted immediately. Calls that follow in quick succession are batched into one commit.</summary>
     private void OnCalled(ReputationCommands.CallCompleted command)
     {
         _pendingCalls.Add(command);
@@ -143,7 +147,9 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>Registers a handler that runs after all pending calls are persisted, for commands whose replies depend on those calls.</summary>
+    /// <summary>
+    /// Registers a command handler that runs only after all pending calls have been persisted. Use it for commands whose replies depend on those calls.
+    /// </summary>
     private void CommandAfterCalls<T>(Action<T> handler) => Command<T>(command => PersistCalls(Sender, () => handler(command)));
 
     private void PersistCalls(IActorRef replyTo, Action onPersisted)

@@ -10,10 +10,13 @@ internal interface IReputationEvent
     DateTimeOffset At { get; }
 }
 
-/// <summary>A source reported new agreement counts. The event contains only the authors whose counts changed.</summary>
+/// <summary>
+/// An event that records new counts of how often other peers' published outcomes agreed and disagreed in one kind of comparison. It contains only the peers
+/// whose counts changed.
+/// </summary>
 internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Replays, DateTimeOffset At) : IReputationEvent;
 
-/// <summary>An outgoing call finished.</summary>
+/// <summary>An event that records a finished call from this peer to another peer.</summary>
 /// <param name="PeerId">The provider's peer id.</param>
 /// <param name="Ok">Whether the call returned a result.</param>
 /// <param name="Paid">Whether the call was paid for.</param>
@@ -21,7 +24,7 @@ internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Repla
 /// <param name="Receipt">The verified receipt, or null if there is none.</param>
 internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeOffset At, VerifiedReceipt? Receipt) : IReputationEvent;
 
-/// <summary>A verified rating was added to the rating book.</summary>
+/// <summary>An event that records that a verified rating was added to a peer's ratings.</summary>
 /// <param name="Ratee">The peer id of the payee that was rated.</param>
 /// <param name="Rater">The peer id of the payer that gave the rating.</param>
 /// <param name="Entry">The rating.</param>
@@ -29,7 +32,8 @@ internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeO
 internal sealed record RatingAccepted(string Ratee, string Rater, RatingEntry Entry, DateTimeOffset At) : IReputationEvent
 {
     /// <summary>
-    /// The outgoing calls whose recorded results the local agent's rating replaces. <see cref="RatingScope.Automatic"/> means that no result is replaced.
+    /// Specifies which of this peer's calls the local agent rated. The rating replaces the recorded results of those calls. <see cref="RatingScope.Automatic"/>
+    /// means that no result is replaced.
     /// </summary>
     public RatingScope Scope { get; init; }
 

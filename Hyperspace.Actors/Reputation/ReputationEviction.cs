@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// The eviction policy for reputation data. Ratings from untrusted peers do not protect an entry, so fabricated peers and ratings displace each other and never
-/// this peer's own observations.
+/// Decides which reputation data to evict. Ratings from untrusted peers do not make an entry more worth keeping. Fake peers and fake ratings therefore displace
+/// only each other, and never this peer's own observations.
 /// </summary>
 internal static class ReputationEviction
 {
@@ -12,7 +12,7 @@ internal static class ReputationEviction
     private const int LocalOutcomesPriority = 2;
     private const int TrustedRatingPriority = 1;
 
-    /// <summary>Returns the <paramref name="count"/> peers with the least evidence. Ties are broken by id.</summary>
+    /// <summary>Returns the <paramref name="count"/> peers about which this peer has the least evidence. Ties are broken by id.</summary>
     public static IEnumerable<string> SelectPeers(ReputationState state, int count, DateTimeOffset now)
     {
         var isTrusted = CreateTrustPredicate(state, now);
@@ -25,8 +25,8 @@ internal static class ReputationEviction
     }
 
     /// <summary>
-    /// Returns the ratings to evict so that <paramref name="retainCount"/> remain, grouped by rated peer. Ratings from untrusted raters are evicted first, then
-    /// the oldest ratings of the most active raters. This peer's ratings are never evicted.
+    /// Selects the ratings to evict so that <paramref name="retainCount"/> ratings remain. The result is grouped by rated peer. Ratings from untrusted raters
+    /// are evicted first, followed by the oldest ratings of the most active raters. Ratings that this peer gave are never evicted.
     /// </summary>
     public static ILookup<string, (string Rater, string ReceiptId)> SelectRatings(ReputationState state, int retainCount, DateTimeOffset now)
     {

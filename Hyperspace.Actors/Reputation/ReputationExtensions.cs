@@ -68,7 +68,8 @@ public static class ReputationExtensions
             .WaitForRecovery<ActorKeys.Reputation>(new ReputationCommands.Get(""), "no peer is trusted");
 
     /// <summary>
-    /// Keeps <see cref="ITrust"/> on a cluster member in sync with the gateway, with a delay of about one second. Requires <see cref="AddTrust"/>.
+    /// Keeps a cluster member's <see cref="ITrust"/> service up to date with the trust values that the gateway process computes. Updates arrive after about one
+    /// second. Requires <see cref="AddTrust"/>.
     /// </summary>
     internal static AkkaConfigurationBuilder WithTrustCopy(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(

@@ -12,7 +12,7 @@ internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEviden
     /// <summary>Creates a snapshot of the state.</summary>
     public static ReputationSnapshot FromState(ReputationState state) => new(state.Peers, state.Receipts);
 
-    /// <summary>Restores the state. <paramref name="empty"/> provides the peer id and the options.</summary>
+    /// <summary>Restores the state from the snapshot. The peer id and the options are taken from the empty state passed as <paramref name="empty"/>.</summary>
     public ReputationState Restore(ReputationState empty) =>
         Receipts.Aggregate(Peers.Aggregate(empty, (state, p) => state.WithRestoredPeer(p.Key, p.Value)), (state, receipt) => state.WithReceipt(receipt));
 }

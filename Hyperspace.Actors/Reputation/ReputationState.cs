@@ -6,8 +6,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// The immutable evidence that this peer has about other peers, from which <see cref="TrustTable"/> is derived. When <see cref="ReputationLimits.MaxPeers"/> or
-/// <see cref="ReputationLimits.MaxRatings"/> is exceeded, the entries with the least evidence are evicted (see <see cref="ReputationEviction"/>).
+/// The immutable evidence that this peer has about other peers. The <see cref="TrustTable"/> is computed from it. When the state exceeds
+/// <see cref="ReputationLimits.MaxPeers"/> or <see cref="ReputationLimits.MaxRatings"/>, the entries with the least evidence are evicted (see
+/// <see cref="ReputationEviction"/>).
 /// </summary>
 internal sealed class ReputationState
 {
@@ -31,7 +32,10 @@ internal sealed class ReputationState
     /// <summary>This peer's id. A peer always trusts itself and never rates itself.</summary>
     public string Self { get; }
 
-    /// <summary>The number of trusted peers that must exist before unconfirmed peers are quarantined.</summary>
+    /// <summary>
+    /// The number of other peers that must agree with a peer's published outcomes to confirm it. Once this many trusted peers exist, unconfirmed peers are
+    /// quarantined, which means that their outcomes are ignored.
+    /// </summary>
     public int RequiredConfirmations { get; }
 
     /// <summary>The evidence, by peer id.</summary>
@@ -51,7 +55,8 @@ internal sealed class ReputationState
     public bool IsTrusted(string peerId, DateTimeOffset now) => peerId == Self || TrustRules.GetRawScore(GetEvidence(peerId), RequiredConfirmations, now) > 0;
 
     /// <summary>
-    /// Returns an event with the authors whose counts changed, or null if there are none. Authors that would be evicted immediately are omitted.
+    /// Returns the event for a report of agreement counts, or null if no author's counts changed. The event lists only the authors whose counts changed. It
+    /// omits authors that would be evicted immediately because too many peers are tracked.
     /// </summary>
     public ReplaysUpdated? Decide(ReputationCommands.Replayed command, DateTimeOffset now)
     {
@@ -70,7 +75,7 @@ internal sealed class ReputationState
         return changed.Count > 0 ? new ReplaysUpdated(command.Source, changed, now) : null;
     }
 
-    /// <summary>Returns an event that adds new prediction results to the authors' counts, or null if nothing changes.</summary>
+    /// <summary>Returns the event that adds newly confirmed and refuted predictions to each author's totals, or null if nothing changes.</summary>
     public ReplaysUpdated? Decide(ReputationCommands.Predicted command, DateTimeOffset now)
     {
         var source = ReplaySources.Predictions(command.Source);
@@ -122,8 +127,8 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// Returns the event for a received rating. Returns null if the rating changes nothing, if the rater rates itself or this peer, or if the peer limit is
-    /// reached and an untrusted rater rates an unknown peer.
+    /// Returns the event for a received rating, or null if the rating is ignored. A rating is ignored if it changes nothing, if the rater rates itself, or if
+    /// it rates this peer. Once the maximum number of peers is tracked, an untrusted rater's rating of an unknown peer is also ignored.
     /// </summary>
     public RatingAccepted? Decide(VerifiedRating verified, DateTimeOffset now) =>
         verified.Rater == verified.Ratee
@@ -134,8 +139,8 @@ internal sealed class ReputationState
             : new RatingAccepted(verified.Ratee, verified.Rater, verified.Entry, now);
 
     /// <summary>
-    /// Returns the events for the local agent's rating, which has full weight on this peer regardless of the amount paid. Also returns the receipts with which
-    /// to publish the rating: at most one per peer, excluding receipts that other peers would reject as too old.
+    /// Returns the events that record a rating by the local agent. On this peer, the rating counts in full regardless of the amount paid. Also returns the
+    /// receipts needed to publish the rating, at most one per rated peer. Receipts that other peers would reject as too old are left out.
     /// </summary>
     /// <param name="command">The rating request.</param>
     /// <param name="stamp">The rating's stamp, which must be greater than all earlier stamps.</param>
@@ -261,14 +266,15 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// Returns zero counts that reset the authors that a report omits. This applies only to the source for recent outcomes, which omits authors that have
-    /// published nothing recently. Other sources omit authors that can no longer be compared, and those authors' counts remain valid.
+    /// Returns zero counts for all authors known to a source, so that authors missing from its latest report are reset. This is used only for the source that
+    /// compares recent outcomes, where a missing author has published nothing recently. For other sources, a missing author just can no longer be compared, so
+    /// its earlier counts remain valid.
     /// </summary>
     private IEnumerable<Replay> ResetAuthors(string source) => _peers.Where(p => p.Value.Replays.ContainsKey(source)).Select(p => new Replay(p.Key, 0, 0));
 
     /// <summary>
-    /// Returns true if a receipt matches the currency, amount and time of the actual payment. Without this check, a payee could control the weight of its
-    /// customers' ratings.
+    /// Returns true if a receipt matches the currency, amount and time of the actual payment. A rating's weight depends on its receipt, so without this check a
+    /// payee could control how much its customers' ratings count.
     /// </summary>
     private static bool MatchesPayment(VerifiedReceipt receipt, PaidCall paid, DateTimeOffset now)
     {

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>Declares the persistent data of ratings and trust.</summary>
+/// <summary>Declares the file and the journal format in which ratings and trust are stored.</summary>
 public static class ReputationStores
 {
     /// <inheritdoc cref="StoreManifest"/>

@@ -5,22 +5,25 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>The rules that convert evidence to trust weights. For the rationale behind the constants, see docs/decisions, ADR-0023.</summary>
 internal static class TrustRules
 {
-    /// <summary>The minimum number of compared outcomes before an author's evidence counts.</summary>
+    /// <summary>The minimum number of an author's outcomes that must have been compared before the result affects the author's trust.</summary>
     public const double MinEvidence = 8;
 
-    /// <summary>The number of local outcomes that carry as much weight as the consensus of other authors.</summary>
+    /// <summary>The weight of other peers' consensus about an author, expressed as the equivalent number of this peer's own outcomes.</summary>
     public const double PriorStrength = 16;
 
     /// <summary>The number of latest outcomes that count as recent.</summary>
     public const double RecentWindow = 64;
 
-    /// <summary>The weight of an unconfirmed author while there are too few trusted peers to confirm any author.</summary>
+    /// <summary>The trust weight that a new author gets while there are too few trusted peers to confirm its published outcomes.</summary>
     public const double ProvisionalWeight = 0.25;
 
-    /// <summary>The time that a peer needs to regain its full weight after it was found to lie, provided that it predicts outcomes well.</summary>
+    /// <summary>
+    /// The time that a peer needs to regain its full trust weight after it was found to lie. The peer recovers only if its published outcomes predict this
+    /// peer's outcomes well.
+    /// </summary>
     public static readonly TimeSpan RecoveryTime = TimeSpan.FromDays(1);
 
-    /// <summary>The time after which local calls and ratings have decayed to half of their weight.</summary>
+    /// <summary>The age at which a recorded call or a rating counts half as much as a new one.</summary>
     public static readonly TimeSpan HalfLife = TimeSpan.FromDays(30);
 
     private const double Z = 1;
@@ -29,12 +32,12 @@ internal static class TrustRules
     private const double MinEvidenceToRecover = 64;
     private const double MinReference = 0.1;
 
-    /// <summary>Returns the fraction of its weight that evidence retains at the given age.</summary>
+    /// <summary>Returns the fraction of its original weight, from 0 to 1, that evidence of the given age still has.</summary>
     public static double GetDecayFactor(TimeSpan age) => Math.Pow(0.5, Math.Max(0, age / HalfLife));
 
     /// <summary>
-    /// Returns true if, with high confidence, a peer predicts local outcomes worse than chance. The test covers the peer's matrix totals, its runs and its
-    /// recent outcomes.
+    /// Returns true if a peer's published outcomes match this peer's own outcomes less often than chance would, with high statistical confidence. The test is
+    /// applied to the peer's outcome totals for capability search, to its runs, and to its recent outcomes.
     /// </summary>
     public static bool IsLying(PeerEvidence record)
     {
@@ -50,40 +53,46 @@ internal static class TrustRules
             );
     }
 
-    /// <summary>Returns true if an author has predicted enough local outcomes, and most of the predictions were correct.</summary>
+    /// <summary>
+    /// Returns true if an author's published outcomes have predicted enough of this peer's later outcomes, and most of those predictions were correct.
+    /// </summary>
     public static bool IsVerified(PeerEvidence record) => record.Predictions.Count >= MinEvidence && record.Predictions.For > record.Predictions.Against;
 
     /// <summary>
-    /// Returns the vote weight, from 0 to 1, of authors that local outcomes have not verified. The weight is 1 while no author is verified. It falls to 0 when
-    /// the total weight of verified authors is twice the number of required confirmations.
+    /// Returns the vote weight, from 0 to 1, of authors that have not been verified against this peer's own outcomes. The weight is 1 while no author is
+    /// verified, and it falls as more authors are verified. It reaches 0 when the combined weight of the verified authors is twice the number of required
+    /// confirmations.
     /// </summary>
     public static double GetUnverifiedWitnessWeight(double verified, int confirmations) => Math.Clamp(1 - (verified / (2 * Math.Max(1, confirmations))), 0, 1);
 
     /// <summary>
-    /// Returns true if there is enough evidence to judge an author, either from local outcomes or from enough independent authors that agree.
+    /// Returns true if there is enough evidence to judge an author. The evidence can come from comparisons with this peer's own outcomes, or from enough
+    /// independent authors that agree with the author.
     /// </summary>
     public static bool HasEvidence(PeerEvidence record, int confirmations) =>
         record.Predictions.Count >= MinEvidence || record.Agreement.Count >= MinEvidence || IsConfirmed(record, confirmations);
 
     /// <summary>
-    /// Returns the factor that is applied to an author's agreement. The factor is 0.5 for an unconfirmed author that agrees only with outcomes that it could
-    /// have copied, and 1 otherwise.
+    /// Returns the factor that discounts an author whose agreement with this peer could be the result of copying this peer's outcomes. The factor is 1 if the
+    /// author has predicted outcomes in advance or is confirmed by other authors. Otherwise it is 0.5.
     /// </summary>
     public static double GetVerificationFactor(PeerEvidence record, int confirmations) => IsVerified(record) || IsConfirmed(record, confirmations) ? 1 : 0.5;
 
-    /// <summary>Returns true if enough other authors confirm an author, and more confirm it than contradict it.</summary>
+    /// <summary>Returns true if enough other authors agree with an author's published outcomes, and more of them agree than disagree.</summary>
     public static bool IsConfirmed(PeerEvidence record, int confirmations) =>
         record.Consensus.For >= confirmations && record.Consensus.For > record.Consensus.Against;
 
     /// <summary>
-    /// Returns true if an author is ineligible for provisional weight, because it has lied or is contradicted by other authors or by local outcomes.
+    /// Returns true if an author has lied, or is contradicted by other authors or by this peer's own outcomes. Such an author does not get the provisional
+    /// trust weight that new authors can receive.
     /// </summary>
     public static bool IsDoubted(PeerEvidence record) =>
         record.LieDetectedAt is not null || record.Consensus.Against > record.Consensus.For || record.Agreement.UpperBound(Z) < 0.5;
 
     /// <summary>
-    /// Returns an author's raw trust score, max(0, 2·agreement − 1). The agreement is a conservative estimate of how often the author's outcomes match local
-    /// outcomes. Without local outcomes, the consensus of other authors is used. Recent outcomes can only lower the score.
+    /// Returns an author's raw trust score, max(0, 2·agreement − 1). The agreement is a conservative estimate of how often the author's outcomes match this
+    /// peer's own. If this peer has no outcomes to compare with, the consensus of other authors is used instead. A separate comparison of recent outcomes can
+    /// lower the score but never raise it.
     /// </summary>
     public static double GetRawScore(PeerEvidence record, int confirmations, DateTimeOffset now)
     {
@@ -103,8 +112,8 @@ internal static class TrustRules
     }
 
     /// <summary>
-    /// Returns the raw score at which an author has full weight, which is half of the median score. The threshold is relative because outcomes are noisy and
-    /// even honest authors mispredict some. The median prevents a few authors that copy outcomes from setting the standard.
+    /// Returns the raw score that an author needs for full trust weight, which is half of the median score. The threshold is relative because outcomes are
+    /// noisy, so even honest authors are sometimes wrong. The median is used so that a few authors cannot raise the threshold by copying this peer's outcomes.
     /// </summary>
     /// <param name="rawScores">The raw scores of the authors that set the standard. Only positive scores are used.</param>
     public static double GetReferenceScore(IEnumerable<double> rawScores) =>

@@ -75,19 +75,22 @@ internal sealed class TrustTable
         );
     }
 
-    /// <summary>Returns the weight of an author's experience, from 0 to 1.</summary>
+    /// <summary>Returns how much the outcomes that a peer publishes count, from 0 to 1.</summary>
     public double GetWeight(string peerId) =>
         peerId == _self ? 1
         : _rows.TryGetValue(peerId, out var row) ? row.Weight
         : _strangerWeight;
 
-    /// <summary>Returns the weight that an author has earned, from 0 to 1, excluding provisional weight.</summary>
+    /// <summary>
+    /// Returns the part of an author's trust weight that is backed by evidence, from 0 to 1. The provisional weight that new authors can receive is not
+    /// included.
+    /// </summary>
     public double GetEarnedWeight(string peerId) =>
         peerId == _self ? 1
         : _rows.TryGetValue(peerId, out var row) ? row.Earned
         : 0;
 
-    /// <summary>Returns the weight of an author's vote on other authors, from 0 to 1.</summary>
+    /// <summary>Returns how much an author's vote counts when authors are compared with each other, from 0 to 1.</summary>
     public double GetWitnessWeight(string peerId) => Math.Max(_unverifiedWitnessWeight, _rows.TryGetValue(peerId, out var row) ? row.Verified : 0);
 
     /// <summary>Returns a provider's reputation, from 0 to 1.</summary>
@@ -103,7 +106,10 @@ internal sealed class TrustTable
         && _rows.Count == other._rows.Count
         && _rows.All(r => other._rows.TryGetValue(r.Key, out var row) && row == r.Value);
 
-    /// <summary>Returns the evidence for and against a peer as a provider, after capping and decay: local calls, ratings and replays.</summary>
+    /// <summary>
+    /// Returns the three kinds of evidence that determine a provider's reputation: this peer's calls to it, its ratings, and the honesty of its published
+    /// outcomes. Old evidence is discounted, and each kind is capped.
+    /// </summary>
     public static (Tally Calls, Tally Ratings, Tally Replays) GetProviderEvidence(PeerEvidence record, double earned, Tally ratings, DateTimeOffset now) =>
         (
             (record.Calls * TrustRules.GetDecayFactor(now - record.CallsUpdatedAt)).CappedAt(MaxCallEvidence),

@@ -47,8 +47,8 @@ internal sealed partial class SessionActor
     }
 
     /// <summary>
-    /// Starts a timeout for a manual payment in a cluster. The payment runs in the process that hosts its channel, which can fail independently of this
-    /// process.
+    /// Starts a timeout for a direct payment, which is a payment that is not tied to a call. The timeout is needed only in a cluster. There the payment runs in
+    /// the process that hosts its channel, and that process can fail while this one keeps running.
     /// </summary>
     private void WatchPayment(SessionEvents.AmountReserved reservation)
     {
@@ -64,7 +64,8 @@ internal sealed partial class SessionActor
         reservation.Operation.StartsWith(StepKinds.Payment + ":", StringComparison.Ordinal);
 
     /// <summary>
-    /// Polls the gateway for recovered calls that have ended. Polling is needed because a call's outcome may have been sent to a process that no longer exists.
+    /// Asks the gateway process whether the calls that were open when this session was recovered have ended. Polling is needed because a call's outcome may
+    /// have been sent to a process that no longer exists.
     /// </summary>
     private void PollRecoveredCalls()
     {
@@ -84,7 +85,9 @@ internal sealed partial class SessionActor
         }
     }
 
-    /// <summary>Resends pending recalls to the session region so that the session's next instance handles them, then stops this actor.</summary>
+    /// <summary>
+    /// Stops this actor. Pending lookups of idempotency keys are first resent to the shard region, so that the session's next actor instance answers them.
+    /// </summary>
     private void HandOffWaitersAndStop()
     {
         if (_pendingRecalls.Count > 0 && _registry.TryGet<ActorKeys.Sessions>(out var sessions))

@@ -14,10 +14,10 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.State;
 
 /// <summary>
-/// The persistent actor for one session. Each event is persisted before the reply is sent, except that a free operation is persisted only when it ends. The
-/// actor passivates only when no reservation is open, so a reservation that is open at recovery was interrupted by a crash. Such a reservation is released if
-/// nothing can have been paid for it, and is otherwise completed from the status that its payer channel reports. The actor also polls that channel for payments
-/// that may still be refunded.
+/// The persistent actor for one session. Each event is persisted before the reply is sent. The exception is an operation that costs nothing, which is persisted
+/// only when it ends. The actor never passivates while part of the budget is reserved, so a reservation found during recovery must have been interrupted by a
+/// crash. If nothing can have been paid for that reservation, it is released. Otherwise the actor asks the paying channel what was paid and completes the
+/// reservation accordingly. The actor also polls that channel about payments that may still be refunded.
 /// </summary>
 internal sealed partial class SessionActor : JournaledActor, IWithTimers
 {
@@ -165,7 +165,9 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             Context.System.Report(new MoneySpent(committed.Step.Cost));
     }
 
-    /// <summary>Saves a snapshot. The snapshot contains all reservations, so deferred reservations are persisted to the journal first.</summary>
+    /// <summary>
+    /// Saves a snapshot. Reservations for free operations are normally not in the journal yet. They are persisted first, because the snapshot includes them.
+    /// </summary>
     private void TakeSnapshot()
     {
         if (_deferredReservations.Count == 0)
@@ -207,7 +209,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             return reply is not null;
         });
 
-    /// <summary>Persists an event that no caller is waiting for, such as a completion after a crash.</summary>
+    /// <summary>Persists an event that no caller is waiting for, such as the completion of an operation that a crash interrupted.</summary>
     private void PersistWithoutReply(ISessionEvent evt) => PersistEvent(ActorRefs.Nobody, evt, _ => { });
 
     private static object CreateReply(SessionState state, ISessionMessage command) =>

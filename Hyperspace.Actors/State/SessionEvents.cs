@@ -21,7 +21,7 @@ internal static class SessionEvents
         public string? IdempotencyKey { get; init; }
     }
 
-    /// <summary>A reservation was committed. The operation cost <c>Step.Cost</c>, and the rest of the reservation was released.</summary>
+    /// <summary>A reserved amount was charged to the session. The operation cost <c>Step.Cost</c>, and the rest of the reservation was released.</summary>
     public sealed record Committed(string ReservationId, TraceStep Step) : ISessionEvent
     {
         /// <summary>Whether the cost may still be refunded.</summary>
@@ -31,7 +31,7 @@ internal static class SessionEvents
         public KeptAnswer? Answer { get; init; }
     }
 
-    /// <summary>The refund for a committed operation was determined. An amount of zero means that nothing was refunded.</summary>
+    /// <summary>An event that records how much of a completed operation's cost was refunded. An amount of zero means that nothing was refunded.</summary>
     public sealed record Refunded(string ReservationId, Amount Amount) : ISessionEvent;
 
     /// <summary>A reservation was released in full because the operation cost nothing.</summary>
@@ -41,7 +41,7 @@ internal static class SessionEvents
         public bool MayHaveRun { get; init; }
     }
 
-    /// <summary>A lost result was recovered, together with the corrected trace step.</summary>
+    /// <summary>An event that restores an operation's lost result and corrects the operation's step in the session's trace.</summary>
     public sealed record Restored(string IdempotencyKey, TraceStep Step, KeptAnswer Answer) : ISessionEvent;
 
     /// <summary>The session ended and accepts no more operations.</summary>

@@ -12,7 +12,7 @@ internal static class SessionLimits
     /// <summary>The maximum size of a session's context and of its result, in bytes.</summary>
     public const int MaxContextBytes = 64 * 1024;
 
-    /// <summary>The maximum number of steps in a trace.</summary>
+    /// <summary>The maximum number of steps in a session's trace, which is the list of its completed operations.</summary>
     public const int MaxSteps = 10_000;
 
     /// <summary>The maximum number of reservations that can be open at the same time.</summary>
@@ -25,7 +25,8 @@ internal static class SessionLimits
     public const int MaxErrorBytes = 2 * 1024;
 
     /// <summary>
-    /// The maximum total size of the inputs and outputs in a trace, in bytes. This limit keeps a complete session view within one inter-process frame.
+    /// The maximum total size of the inputs and outputs in a session's trace, in bytes. This limit ensures that a complete view of the session fits in one
+    /// message between processes.
     /// </summary>
     public const int MaxTraceTextBytes = 4 * 1024 * 1024;
 

@@ -25,8 +25,8 @@ internal sealed partial record SessionState
     public int CachedResultBytes { get; private init; }
 
     /// <summary>
-    /// The idempotency keys that have a cached outcome, ordered by step. The order makes eviction cheap, because in a long session every call evicts the oldest
-    /// outcome.
+    /// The idempotency keys that have a cached outcome, from oldest to newest operation. This order makes it cheap to evict the oldest outcome, which happens
+    /// on every call in a long session.
     /// </summary>
     private ImmutableSortedDictionary<int, string> CachedKeysByStep { get; init; } = ImmutableSortedDictionary<int, string>.Empty;
 
@@ -41,7 +41,9 @@ internal sealed partial record SessionState
                 .ToImmutableSortedDictionary(o => o.Step!.Value, o => o.Reserved.IdempotencyKey!),
         };
 
-    /// <summary>Returns the reply to a recall, or null if the recall must wait for an in-flight operation.</summary>
+    /// <summary>
+    /// Returns the reply to a lookup of an idempotency key. Returns null if the operation with that key is still running, in which case the lookup must wait.
+    /// </summary>
     public object? GetRecallReply(SessionCommands.LookUpIdempotencyKey recall)
     {
         if (!IdempotentOperations.TryGetValue(recall.IdempotencyKey, out var known))
@@ -96,7 +98,9 @@ internal sealed partial record SessionState
         ).CacheResult(restored.IdempotencyKey, at, restored.Answer);
     }
 
-    /// <summary>Records the completion of an operation if it has an idempotency key. The operation's step must be the last in the trace.</summary>
+    /// <summary>
+    /// Records that an operation has completed, if the operation has an idempotency key. The operation must be the last step in the session's trace.
+    /// </summary>
     private SessionState CompleteIdempotentOperation(SessionEvents.AmountReserved reserved, bool keepKey, KeptAnswer? result) =>
         reserved.IdempotencyKey is not { } key ? this
         : keepKey ? CacheResult(key, Trace.Count - 1, result)

@@ -20,7 +20,8 @@ internal readonly record struct SessionDecision(ISessionEvent? Event, Refusal? R
 
 /// <summary>
 /// The immutable state of a session. <see cref="Decide"/> validates a command without side effects, and <see cref="Apply"/> applies an event without validating
-/// it. The invariant <c>Spent + Reserved ≤ Max</c> always holds, because an amount is reserved before each operation and committed or released afterward.
+/// it. The invariant <c>Spent + Reserved ≤ Max</c> always holds. It is maintained by reserving an amount before each operation, and then either charging
+/// (committing) or releasing that amount.
 /// </summary>
 internal sealed partial record SessionState
 {
@@ -46,7 +47,8 @@ internal sealed partial record SessionState
     public ImmutableList<TraceStep> Trace { get; init; } = [];
 
     /// <summary>
-    /// The committed operations that may still be refunded, each with the payer channel to query and the operation's index in <see cref="Trace"/>.
+    /// The charged operations that may still be refunded. Each entry names the channel to ask about the refund and gives the operation's index in
+    /// <see cref="Trace"/>.
     /// </summary>
     public ImmutableDictionary<string, (string ChannelKey, int Step)> Refundable { get; init; } =
         ImmutableDictionary.Create<string, (string, int)>(StringComparer.Ordinal);
@@ -54,7 +56,7 @@ internal sealed partial record SessionState
     /// <summary>The total size of the inputs and outputs in <see cref="Trace"/>, in bytes.</summary>
     public int TraceTextBytes { get; init; }
 
-    /// <summary>The guard's counters for rate limiting and loop detection.</summary>
+    /// <summary>The counters that are used to rate-limit the session's operations and to detect loops.</summary>
     public SessionRateLimitState Guard { get; init; } = SessionRateLimitState.Empty;
 
     /// <summary>The part of the budget that is neither spent nor reserved.</summary>
@@ -112,15 +114,15 @@ internal sealed partial record SessionState
             _ => throw new InvalidOperationException($"Invalid session journal: duplicate {evt.GetType().Name} event."),
         };
 
-    /// <summary>Returns the guard's verdict for a <see cref="SessionCommands.Check"/> command.</summary>
+    /// <summary>Handles a <see cref="SessionCommands.Check"/> command by returning whether the session's budget and policy would allow the operation.</summary>
     public GuardVerdict Check(SessionCommands.Check check, GuardPolicy policy, DateTimeOffset now) =>
         ValidateOperation(check.Operation, NormalizeCurrency(check.EstimatedCost), null, policy, now) is { } refusal
             ? new GuardVerdict(false, refusal.Code, refusal.Message, Remaining)
             : new GuardVerdict(true, null, null, Remaining);
 
     /// <summary>
-    /// Returns the refund event for a payment status from a payer channel, or null if the refund is still undetermined or the status is inconsistent with the
-    /// session.
+    /// Returns the refund event for a payment status that the paying channel reported. Returns null if the refund is not decided yet or the status is
+    /// inconsistent with the session's records.
     /// </summary>
     public SessionEvents.Refunded? DecideRefund(PaymentStatus payment) =>
         payment is { MayBeRefunded: false, Outcome: not PaymentOutcome.Unknown }

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>Options for sessions: timeouts, snapshots and the guard policy.</summary>
+/// <summary>Options for sessions: timeouts, snapshots, and the policy that determines which operations are allowed.</summary>
 public sealed record SessionOptions
 {
     /// <summary>The policy that determines which operations are allowed.</summary>
@@ -23,15 +23,15 @@ public sealed record SessionOptions
     /// <summary>The minimum number of events between two snapshots. Long sessions take snapshots less often.</summary>
     public int MinEventsPerSnapshot { get; init; } = 250;
 
-    /// <summary>The initial delay before a payer channel is polled again for a payment with an unknown outcome. The delay doubles after each attempt.</summary>
+    /// <summary>The initial delay between polls of the paying channel while a payment's outcome is unknown. The delay doubles after each attempt.</summary>
     public TimeSpan InitialResolveDelay { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The maximum delay between polls for a payment's outcome.</summary>
     public TimeSpan MaxResolveDelay { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The time after its reservation at which an unfinished manual payment is polled. Applies only in a cluster. A payment takes this long only if its process
-    /// has failed.
+    /// How long a session waits for a direct payment (one that is not tied to a call) before polling for its outcome. The time starts when the amount is
+    /// reserved. This setting applies only in a cluster, where a payment takes this long only if the process running it has failed.
     /// </summary>
     public TimeSpan PaymentTimeout { get; init; } = TimeSpan.FromSeconds(75);
 }
@@ -48,8 +48,8 @@ public static class StateExtensions
     }
 
     /// <summary>
-    /// Registers the session region as <see cref="ActorKeys.Sessions"/>. Reservations left open by a crash are completed through
-    /// <see cref="ActorKeys.PayerChannels"/>, which may be registered later. Requires a <see cref="TimeProvider"/> service.
+    /// Registers the shard region for sessions as <see cref="ActorKeys.Sessions"/>. After a crash, a session asks <see cref="ActorKeys.PayerChannels"/> what
+    /// was paid for its open reservations. That actor can be registered after this call. Requires a <see cref="TimeProvider"/> service.
     /// </summary>
     public static AkkaConfigurationBuilder WithSessions(this AkkaConfigurationBuilder builder, SessionOptions? options = null) =>
         builder

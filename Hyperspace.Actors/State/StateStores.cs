@@ -2,7 +2,7 @@ using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>Declares the persistent data of sessions.</summary>
+/// <summary>Declares the journal format in which sessions are stored.</summary>
 public static class StateStores
 {
     /// <inheritdoc cref="StoreManifest"/>

@@ -12,11 +12,14 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tasks;
 
 /// <summary>
-/// Executes the steps of a task. Each attempt selects a worker and calls it with a unique idempotency key, so retrying the call does not run it twice.
+/// Executes the steps of a task. Each attempt at a step selects a worker and calls it with an idempotency key that is unique to the attempt. Repeating that
+/// call therefore never runs the work twice.
 /// </summary>
 internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
 {
-    /// <summary>The maximum duration of one tool call. If a step takes longer, the call is repeated with the same idempotency key.</summary>
+    /// <summary>
+    /// The maximum duration of one tool call. If a step takes longer, the call is repeated with the same idempotency key to keep waiting for the result.
+    /// </summary>
     public static readonly TimeSpan MaxCallDuration = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
@@ -88,7 +91,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
         return await services.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + GracePeriod).ConfigureAwait(false);
     }
 
-    /// <summary>Runs the nested plan of a started step, or joins its existing subtask, and waits for the outcome.</summary>
+    /// <summary>
+    /// Runs a started step's nested plan as a subtask and waits for the outcome. If the subtask already exists, waits for it instead of starting another.
+    /// </summary>
     public async Task<Reply<TaskView>> RunSubtaskAsync(TaskState state, StepState step)
     {
         var (plan, refusal) = ResolvePlan(state, step);
@@ -125,8 +130,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSearch workers)
     }
 
     /// <summary>
-    /// Returns the maximum cost of a step. A worker has a price, which the session checks against the budget. A nested plan gets an equal share of the
-    /// remaining budget, after 10% is held back for later steps.
+    /// Returns the maximum amount that a step may spend. A step without its own budget can normally use the task's whole remaining budget, because the session
+    /// checks the worker's price. A step that runs a nested plan has no known price. For such a step, 10% of the remaining budget is held back for later steps,
+    /// and the rest is divided equally among the unfinished steps.
     /// </summary>
     private static Amount GetCostLimit(TaskState state, StepState step)
     {

@@ -18,8 +18,9 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tasks;
 
 /// <summary>
-/// The persistent actor for one task. <see cref="TaskExecution"/> makes the decisions; the actor executes their effects and tracks subscribers. Each step is
-/// persisted before it is executed. After a crash, a started step is resumed with its original idempotency key, so it is neither run nor paid for twice.
+/// The persistent actor for one task. <see cref="TaskExecution"/> decides what to do next, and the actor performs those actions and tracks subscribers. The
+/// start of each step is persisted before the step is executed. After a crash, a started step is resumed with its original idempotency key, so the step is not
+/// run or charged again.
 /// </summary>
 internal sealed class TaskActor : JournaledActor, IWithTimers
 {
@@ -133,7 +134,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void Apply(ITaskEvent evt) => _execution = _execution.Apply(evt);
 
-    /// <summary>Adopts the state after a decision and executes its effects.</summary>
+    /// <summary>Makes the given execution state the current one, and performs the actions that it has queued.</summary>
     /// <param name="decided">The state after the decision.</param>
     /// <param name="waiter">A caller that waits for the final view once the decision is persisted, and receives the refusal if the write fails.</param>
     private void Execute(TaskExecution decided, IActorRef? waiter = null)

@@ -9,8 +9,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks;
 
 /// <summary>
-/// Manages a task's budget. The budget is reserved in the paying session, spent in the task's own session, and settled once the cost of every step is known.
-/// Every method is safe to retry after a crash.
+/// Manages a task's budget. The budget is first reserved in the paying session, which is the session that requested the task. The task then spends the budget
+/// in a session of its own. Once the cost of every step is known, the total is charged to the paying session. Every method is safe to retry after a crash.
 /// </summary>
 internal sealed class TaskBudget(TaskServices services)
 {
@@ -18,7 +18,9 @@ internal sealed class TaskBudget(TaskServices services)
     private static readonly TimeSpan RefundTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>Resolves a request's budget and lineage from the paying session. Returns the updated request or a <see cref="Refusal"/>.</summary>
+    /// <summary>
+    /// Fills in a request's budget and ancestor tasks from the session that pays for the task. Returns the updated request or a <see cref="Refusal"/>.
+    /// </summary>
     public async Task<Reply<TaskRequest>> ResolveBudgetAsync(TaskRequest request)
     {
         if (request.SessionId is not { } payer)
@@ -43,12 +45,13 @@ internal sealed class TaskBudget(TaskServices services)
             ? new SessionCommands.Reserve(payer, begun.Id.Value, begun.Budget, GetOperationName(begun.Request), TaskCommands.ChannelPrefix + begun.Id)
             : null;
 
-    /// <summary>Creates the command that begins the task's own session, which holds its budget. Local agents work in that session.</summary>
+    /// <summary>Creates the command that begins the task's own session. That session holds the task's budget, and local agents work in it.</summary>
     public static SessionCommands.Begin CreateBeginCommand(TaskEvents.Begun begun) =>
         new(TaskServices.GetSessionId(begun.Id), null, begun.Budget, WorkerInput.ToSessionContext(TaskValidation.GetSubtaskLineage(begun)));
 
     /// <summary>
-    /// Creates the command that commits a task's cost and releases the rest of its reservation. Returns null if the task has no paying session.
+    /// Creates the command that charges a task's cost to the paying session and releases the rest of the reserved budget. Returns null if the task has no
+    /// paying session.
     /// </summary>
     /// <param name="begun">The event that began the task.</param>
     /// <param name="spent">The total cost of the task.</param>
@@ -57,7 +60,8 @@ internal sealed class TaskBudget(TaskServices services)
         begun.Request.SessionId is { } payer ? new SessionCommands.Commit(payer, begun.Id.Value, spent, step) : null;
 
     /// <summary>
-    /// Reserves the budget and begins the task's session. Returns null on success, or the refusal. Nothing is spent until both sessions have replied.
+    /// Reserves the budget in the paying session and begins the task's own session. Returns null on success, or the refusal. Nothing is spent until both
+    /// sessions have replied.
     /// </summary>
     public async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
     {
@@ -68,7 +72,8 @@ internal sealed class TaskBudget(TaskServices services)
     }
 
     /// <summary>
-    /// Waits until none of the task's payments is open, then commits its cost to the paying session. Also waits a limited time for refunds of failed calls.
+    /// Waits until all of the task's payments have finished, and then charges the task's total cost to the paying session. Before charging, it also waits a
+    /// limited time for failed calls to be refunded.
     /// </summary>
     /// <param name="state">The state of the ended task.</param>
     /// <param name="onDelayed">Called each time settlement has to wait.</param>

@@ -8,7 +8,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks;
 
 /// <summary>
-/// The entry point for all task commands. The actor validates task ids, which become entity names, and periodically resumes tasks that a crash interrupted.
+/// The entry point for all task commands. The actor validates task ids, because they are used as the names of sharded entities. It also periodically resumes
+/// tasks that a crash interrupted.
 /// </summary>
 internal sealed class TasksActor : HandlerActor, IWithTimers
 {

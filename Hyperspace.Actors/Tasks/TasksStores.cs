@@ -2,7 +2,7 @@ using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>Declares the persistent data of tasks.</summary>
+/// <summary>Declares the journal format in which tasks are stored.</summary>
 public static class TasksStores
 {
     /// <inheritdoc cref="StoreManifest"/>

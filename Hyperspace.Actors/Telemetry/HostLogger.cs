@@ -15,8 +15,8 @@ internal sealed class HostLoggerSetup(ILoggerFactory loggers) : Setup
 }
 
 /// <summary>
-/// Forwards actor log events to the host's logging, with the actor's class as the category. Akka.Hosting's logger is not used because it writes all events
-/// under one category and embeds Akka's metadata in the message text.
+/// Forwards actor log events to the host's logging, with the actor's class as the category. This logger replaces the one from Akka.Hosting, which writes all
+/// events under one category and puts Akka's metadata into the message text.
 /// </summary>
 internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
 {
@@ -57,8 +57,8 @@ internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessa
     }
 
     /// <summary>
-    /// Returns whether an event is one of those that Akka logs, with stack traces, on every attempt to reach a lost process.
-    /// <see cref="Actors.Cluster.Membership.ClusterMembershipActor"/> already logs the loss once.
+    /// Returns whether a log event only reports another failed attempt to reach a lost cluster process. Akka logs such an event, with a stack trace, on every
+    /// attempt. These events are redundant, because <see cref="Actors.Cluster.Membership.ClusterMembershipActor"/> already logs the loss once.
     /// </summary>
     private static bool IsUnreachableMemberNoise(LogEvent evt) =>
         evt.Cause?.GetType().Name is "EndpointDisassociatedException" or "InvalidAssociation" or "ShutDownAssociation" or "HopelessAssociation"

@@ -5,7 +5,9 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Telemetry;
 
-/// <summary>An observable counter that reports the sum of a value over all peers in this process. Tests run several peers in one process.</summary>
+/// <summary>
+/// An observable counter that reports the sum of a value over all peers in this process. The sum is needed because tests run several peers in one process.
+/// </summary>
 internal sealed class ObservablePeerCounter
 {
     private readonly ConcurrentDictionary<ActorSystem, Func<long>> _callbacks = new();

@@ -9,13 +9,13 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Telemetry;
 
-/// <summary>The metrics and traces that a peer's primitives emit. See docs/telemetry.md for the full list.</summary>
+/// <summary>The metrics and traces that a peer's components emit. See docs/telemetry.md for the full list.</summary>
 public static class PeerTelemetry
 {
     /// <summary>The name of the meter and of the activity source.</summary>
     public const string Name = "Hyperspace";
 
-    /// <summary>The tag value that replaces unknown values and values beyond the cardinality limit.</summary>
+    /// <summary>The placeholder for a metric tag's value. It is used if the real value is unknown or the tag already has too many distinct values.</summary>
     public const string Other = "_OTHER";
 
     /// <summary>The maximum number of distinct tool names in metric tags. Other peers choose their tool names, so the cardinality must be bounded.</summary>
@@ -92,15 +92,18 @@ public static class PeerTelemetry
 
     internal static void RecordSpending(Amount amount) => Add(Spending, amount);
 
-    /// <summary>Returns the tag value for a tool name, or <see cref="Other"/> if <see cref="MaxToolNames"/> other names are already in use.</summary>
+    /// <summary>
+    /// Returns the metric tag value for a tool name. Once <see cref="MaxToolNames"/> distinct names are in use, any new name is reported as
+    /// <see cref="Other"/>.
+    /// </summary>
     internal static string GetToolNameTag(string name) =>
         ToolNames.TryGetValue(name, out var known) ? known
         : ToolNames.Count < MaxToolNames ? ToolNames.GetOrAdd(name, name)
         : Other;
 
     /// <summary>
-    /// Returns the error code at the start of an error message as a tag value. Unknown codes become <see cref="Other"/>, because the message may come from
-    /// another peer.
+    /// Extracts the error code from the start of an error message, for use as a metric tag value. Unknown codes are reported as <see cref="Other"/>, because
+    /// another peer may have written the message and could use any code.
     /// </summary>
     internal static string GetErrorTypeTag(string error) => KnownCodes.TryGetValue(ErrorText.GetCode(error), out var code) ? code : Other;
 

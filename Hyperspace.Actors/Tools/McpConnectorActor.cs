@@ -12,19 +12,22 @@ namespace Hyperspace.Actors.Tools;
 /// <summary>The messages that the tool registry sends to its <see cref="McpConnectorActor"/>.</summary>
 internal static class McpConnectorCommands
 {
-    /// <summary>Keeps a server connected after the registry has persisted it.</summary>
+    /// <summary>A message that tells the connector to keep an MCP server connected. The registry sends it after persisting the server's registration.</summary>
     public sealed record Retain(McpServerSpec Spec);
 
-    /// <summary>Reverts a server's connection to its last persisted state after the registry refused a registration.</summary>
+    /// <summary>
+    /// A message that tells the connector that the registry refused an MCP server's registration. The connector returns the server's connection to its last
+    /// persisted state.
+    /// </summary>
     public sealed record Release(string Key);
 
-    /// <summary>Stops a server after the registry has removed it.</summary>
+    /// <summary>A message that tells the connector to stop an MCP server that the registry has removed.</summary>
     public sealed record Remove(string Key);
 }
 
 /// <summary>
-/// Manages MCP server connections for its parent, the tool registry. Starts registered servers, lists the tools of new servers, and forwards every tool list to
-/// the registry, which decides which tools to offer. Limits the number of concurrent registrations.
+/// Manages the MCP server connections for its parent actor, the tool registry. It starts registered servers and asks new servers for their tools. Every tool
+/// list is forwarded to the registry, which decides which tools to offer. The number of concurrent registrations is limited.
 /// </summary>
 internal sealed class McpConnectorActor : HandlerActor, IWithTimers
 {
@@ -134,7 +137,10 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             );
     }
 
-    /// <summary>Passes a connected server's tools to the registry. If the command selected no tools, replies with the available tool names instead.</summary>
+    /// <summary>
+    /// Passes a connected server's tools to the registry. If the registration command did not select any tools, replies with the names of the available tools
+    /// instead.
+    /// </summary>
     private void OnConnected(Connected connected)
     {
         var (replyTo, command, spec) = connected.Registration;

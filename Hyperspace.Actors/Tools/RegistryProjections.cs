@@ -6,8 +6,8 @@ using Hyperspace.Actors.Tools.Registry;
 namespace Hyperspace.Actors.Tools;
 
 /// <summary>
-/// Updates the state derived from the tool registry's journal: the tool catalog, the cluster members' read copies, the matrix, and the capability record that
-/// other peers read.
+/// Updates everything that is derived from the tool registry's journal. This includes the tool catalog, the read-only copies on cluster members, and the
+/// capability search index. It also includes the record that advertises this peer's tools to other peers.
 /// </summary>
 /// <param name="catalog">The registry state exposed to other threads.</param>
 /// <param name="updateReadCopies">Copies the catalog to the cluster members, or null if there is no cluster.</param>
@@ -18,7 +18,7 @@ internal sealed class RegistryProjections(ToolCatalog catalog, Action? updateRea
     /// <summary>Whether other peers can discover and call this peer's tools.</summary>
     public bool CanPublish => publisher is not null;
 
-    /// <summary>Initializes the projections after the journal has been replayed.</summary>
+    /// <summary>Initializes the derived state after the registry's journal has been replayed.</summary>
     public void OnRecovered(ToolRegistryState state)
     {
         UpdateProjections(state);

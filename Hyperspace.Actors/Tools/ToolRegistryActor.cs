@@ -15,8 +15,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools;
 
 /// <summary>
-/// The registry of this peer's tools. Persists the events that <see cref="ToolRegistryState"/> produces, then replies. <see cref="RegistryProjections"/>
-/// publishes the state to the rest of the peer, and a <see cref="McpConnectorActor"/> manages the MCP server connections.
+/// The registry of this peer's tools. For each command, the actor persists the events that <see cref="ToolRegistryState"/> produces and then replies.
+/// <see cref="RegistryProjections"/> publishes the state to the rest of the peer, and a <see cref="McpConnectorActor"/> manages the MCP server connections.
 /// </summary>
 internal sealed class ToolRegistryActor : JournaledActor
 {
@@ -57,7 +57,7 @@ internal sealed class ToolRegistryActor : JournaledActor
         );
     }
 
-    /// <summary>The refusal returned when a change cannot be persisted, and while the registry restarts after that failure.</summary>
+    /// <summary>The refusal that is returned when a change cannot be persisted. It is also returned while the registry restarts after such a failure.</summary>
     public static Refusal JournalFailed { get; } =
         new(
             ErrorCodes.JournalFailed,

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Tools;
 
 /// <summary>
 /// The entry point for tool commands. Runs each call in its own child actor, forwards searches to the discovery actor, and forwards all other commands to the
-/// registry. Running calls are unaffected if either of those actors stops.
+/// registry. Running calls continue even if the discovery actor or the registry stops.
 /// </summary>
 internal sealed class ToolsActor : HandlerActor
 {

@@ -45,10 +45,11 @@ public static class ToolsExtensions
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Tools"/> and serves <c>tool.invoke</c> and <c>capabilities.get</c>. Requires the services <see cref="PeerIdentity"/>,
-    /// <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IRpc"/> and
-    /// <see cref="IContentRouting"/>, and those added by <see cref="ReputationExtensions.AddTrust"/>. <see cref="ActorKeys.Gossip"/> must be registered first.
-    /// <see cref="ActorKeys.Matrix"/> receives capabilities only if it is registered first. Sessions and channels are resolved on demand.
+    /// Registers the actor <see cref="ActorKeys.Tools"/> and serves the RPC methods <c>tool.invoke</c> and <c>capabilities.get</c>. Requires the services
+    /// <see cref="PeerIdentity"/>, <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IRpc"/>
+    /// and <see cref="IContentRouting"/>. Also requires the services added by <see cref="ReputationExtensions.AddTrust"/>. Register
+    /// <see cref="ActorKeys.Gossip"/> before calling this method. To make tools searchable through <see cref="ActorKeys.Matrix"/>, register that actor
+    /// beforehand too. The session and channel actors are looked up when needed, so they can be registered later.
     /// </summary>
     public static AkkaConfigurationBuilder WithTools(this AkkaConfigurationBuilder builder) =>
         builder
@@ -73,7 +74,8 @@ public static class ToolsExtensions
             .WaitForRecovery<ActorKeys.Tools>(new ToolCommands.List(), "this peer has no tools");
 
     /// <summary>
-    /// Starts the listener for followers. If the address is unavailable, a new leader must still run the peer, so all tools then run in this process.
+    /// Starts the listener that this peer's follower processes connect to in order to run tools. If the listen address is unavailable, the peer still starts,
+    /// and all tools run in this process.
     /// </summary>
     private static StandbyListener? Listen(ActorSystem system, PeerServices peer, StandbyProcesses processes, ProcessStatus status)
     {

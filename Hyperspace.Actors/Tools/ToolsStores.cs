@@ -4,7 +4,7 @@ using Hyperspace.Actors.Tools.Registry;
 
 namespace Hyperspace.Actors.Tools;
 
-/// <summary>Declares the persistent data of tools.</summary>
+/// <summary>Declares the files and journal formats in which the tool subsystem stores its data.</summary>
 public static class ToolsStores
 {
     /// <inheritdoc cref="StoreManifest"/>

@@ -6,9 +6,9 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Runs an actor's asynchronous requests with bounded concurrency and a bounded queue. Further requests are rejected immediately, so neither memory nor the
-/// actor's mailbox grows with the number of callers. Each request's timeout starts when it is submitted. Failures are returned as replies. Only the owning
-/// actor may use this type; the requests themselves run outside the actor.
+/// Runs an actor's asynchronous requests with bounded concurrency and a bounded queue. When the queue is full, new requests are rejected immediately. Memory
+/// use and the actor's mailbox therefore stay bounded, however many callers there are. Each request's timeout starts when it is submitted. Failures are
+/// returned as replies. Only the owning actor may use this type, although the requests themselves run outside the actor.
 /// </summary>
 /// <param name="self">The owning actor, which must pass every <see cref="RequestCompleted"/> message that it receives to <see cref="Complete"/>.</param>
 /// <param name="log">The logger for unexpected exceptions.</param>

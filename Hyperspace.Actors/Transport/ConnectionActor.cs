@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Exposes network connections to actors, supervised by <see cref="ConnectionGuardian"/>. The actor dials, closes and lists connections, and notifies
-/// subscribers when peers connect or disconnect. The switch owns the connections, so they stay open if this actor stops.
+/// Lets other actors dial, close and list network connections, and notifies subscribers when peers connect or disconnect. This actor is supervised by
+/// <see cref="ConnectionGuardian"/>. The libp2p switch owns the connections, so they stay open if this actor stops.
 /// </summary>
 internal sealed class ConnectionActor : HandlerActor
 {
@@ -141,8 +141,8 @@ internal sealed class ConnectionActor : HandlerActor
     }
 
     /// <summary>
-    /// Tracks the connected peers. Changes are coalesced: at most one notification is pending in the actor's mailbox, and the actor reads the current state
-    /// instead of individual events.
+    /// Tracks the connected peers and notifies the actor of changes. At most one notification is in the actor's mailbox at a time. On each notification, the
+    /// actor reads the current set of peers, so it needs no message per change.
     /// </summary>
     private sealed class Observer(IActorRef actor) : ISwitchObserver
     {

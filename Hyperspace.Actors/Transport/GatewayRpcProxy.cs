@@ -7,7 +7,9 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Proxies RPC calls from cluster members to other peers through the gateway, which is the only process with network connections.</summary>
+/// <summary>
+/// Lets cluster members make RPC calls to other peers. The calls go through the gateway, which is the only process in the cluster that connects to other peers.
+/// </summary>
 internal static class GatewayRpcProxy
 {
     /// <summary>Registers the gateway's handler that makes RPC calls on behalf of members.</summary>

@@ -9,9 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Exposes gossip topics to actors, supervised by <see cref="GossipGuardian"/>. The actor publishes messages and delivers each received message to the topic's
-/// subscribers. Gossip is best effort, so messages are dropped and counted while a subscriber's mailbox holds <see cref="TransportLimits.MaxQueuedMessages"/>
-/// or more.
+/// Lets other actors publish and subscribe to gossip topics. This actor is supervised by <see cref="GossipGuardian"/>. Delivery is best effort. While a
+/// subscriber's mailbox holds at least <see cref="TransportLimits.MaxQueuedMessages"/> messages, new messages for that subscriber are dropped and counted.
 /// </summary>
 internal sealed partial class GossipActor : HandlerActor, IWithTimers
 {
@@ -136,7 +135,9 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Delivers a message directly from the topic's thread, which is faster than routing it through this actor's mailbox.</summary>
+    /// <summary>
+    /// Delivers a message to the subscribers directly from the thread that received it. This is faster than routing the message through this actor's mailbox.
+    /// </summary>
     private void Deliver(PubSubMessage message, ImmutableHashSet<IActorRef> subscribers, IActorRef self)
     {
         var received = new GossipReceived(message.Topic, message.Author.ToString(), message.Data.ToArray()) { Record = message.ValidatorData };
@@ -185,7 +186,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
 
         public IDisposable? Handle { get; set; }
 
-        /// <summary>The topic's subscribers. The topic's thread also reads this property.</summary>
+        /// <summary>The topic's subscribers. This property is also read outside the actor, by the thread that receives the topic's messages.</summary>
         public ImmutableHashSet<IActorRef> Subscribers
         {
             get => _subscribers;

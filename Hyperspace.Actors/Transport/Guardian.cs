@@ -6,8 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// The base class for supervisors that keep one child actor running and hold the state that the child needs after a restart. A child that crashes is restarted
-/// with its mailbox, and a child that stops is recreated. In both cases its state is restored. The underlying connections and streams are not affected.
+/// The base class for supervisors that keep one child actor running. The supervisor holds the state that the child needs after a restart. A child that crashes
+/// is restarted and keeps its mailbox. A child that stops is recreated. In both cases, the supervisor restores the child's state. The underlying connections
+/// and streams are not affected.
 /// </summary>
 internal abstract partial class Guardian : HandlerActor, IWithTimers
 {
@@ -74,7 +75,10 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Forwards a command if the child is running. Use this method for commands that <see cref="RestoreState"/> would otherwise replay.</summary>
+    /// <summary>
+    /// Forwards a command to the child if it is running, and otherwise drops the command. Use this method for commands that <see cref="RestoreState"/> replays
+    /// anyway when the child starts again.
+    /// </summary>
     protected void ForwardIfRunning(object command) => _child?.Forward(command);
 
     private void Start() => _child = Context.Watch(Context.ActorOf(_props));

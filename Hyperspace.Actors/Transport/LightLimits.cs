@@ -1,6 +1,9 @@
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>The reduced limits of a peer started with <c>--profile light</c>, which shares a laptop or single-board computer with other workloads.</summary>
+/// <summary>
+/// The reduced limits of a peer started with <c>--profile light</c>. That profile is for peers that share a laptop or single-board computer with other
+/// workloads.
+/// </summary>
 internal static class LightLimits
 {
     /// <summary>The light profile's value for <c>SwitchLimits.HighWater</c>. A light peer needs few neighbors.</summary>

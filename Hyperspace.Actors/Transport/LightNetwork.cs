@@ -5,13 +5,14 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// The network settings for <see cref="PeerProfile.Light"/>. A light peer receives the topics that it subscribes to and leaves most forwarding to other peers.
+/// The network settings for a peer with the <see cref="PeerProfile.Light"/> profile. Such a peer receives the messages of the topics that it subscribes to, but
+/// leaves most forwarding to other peers.
 /// </summary>
 internal static class LightNetwork
 {
     /// <summary>
-    /// Returns the GossipSub parameters for a profile. A light peer has two neighbors per mesh instead of six, so it receives each message about twice and
-    /// forwards it at most once.
+    /// Returns the GossipSub parameters for a profile. With the light profile, a peer has two neighbors per topic mesh instead of six. It therefore receives
+    /// each message about twice and forwards it at most once.
     /// </summary>
     public static GossipSubParameters GetGossipParameters(PeerProfile profile) =>
         profile != PeerProfile.Light

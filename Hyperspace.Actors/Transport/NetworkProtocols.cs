@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>The protocols that run over the switch. They are created and disposed together.</summary>
+/// <summary>The libp2p protocols that this peer runs over its connections. They are created and disposed together.</summary>
 /// <param name="Ping">The ping service, which measures round-trip times.</param>
 /// <param name="PubSub">The gossip mesh.</param>
 /// <param name="Routing">The DHT.</param>
@@ -21,7 +21,10 @@ namespace Hyperspace.Actors.Transport;
 internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSub, KademliaService Routing, RpcService Rpc, PeerReachability Reachability)
     : IAsyncDisposable
 {
-    /// <summary>The validators that every peer in the network must apply identically: by namespace for DHT records, and by topic prefix for gossip.</summary>
+    /// <summary>
+    /// The validators for DHT records (keyed by namespace) and gossip messages (keyed by topic prefix). Every peer in the network must apply the same
+    /// validators.
+    /// </summary>
     public sealed record Validators(IReadOnlyDictionary<string, IRecordValidator> Records, IReadOnlyDictionary<string, TopicValidator> Topics);
 
     // Trace only tool calls. Synchronization traffic would flood the trace collector.

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Starts the network before the actors start and stops it after they stop, so no actor uses a closed network. The protocols are constructor parameters so that
-/// they are registered before the first peer requests them.
+/// Starts the network before the actors start and stops it after they stop, so no actor uses a closed network. Taking the protocols as a constructor parameter
+/// forces them to be created first. They are therefore registered before any remote peer can request them.
 /// </summary>
 internal sealed class NetworkService(Libp2pSwitch network, NetworkProtocols protocols) : IHostedService
 {

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Makes this peer reachable. AutoNAT determines whether other peers can dial it, relays provide a route if they cannot, and multicast DNS announces it on the
-/// local network. With the Relay profile, this peer also relays connections for other peers.
+/// Makes this peer reachable by other peers. AutoNAT determines whether other peers can dial this peer directly. If they cannot, they connect through relays.
+/// Multicast DNS announces this peer on the local network. With the Relay profile, this peer also relays connections for other peers.
 /// </summary>
 internal sealed class PeerReachability : IAsyncDisposable
 {

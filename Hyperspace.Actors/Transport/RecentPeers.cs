@@ -6,9 +6,9 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// The peers that this peer was recently connected to, newest first, used to rejoin the network without a bootstrap peer. The list holds at most
-/// <see cref="MaxPeers"/> peers. After <see cref="MaxFailures"/> failed dials, a peer is skipped. It is removed only if another peer was reachable, because
-/// otherwise this peer itself is probably offline.
+/// The peers that this peer was recently connected to, newest first. The list is used to rejoin the network without a bootstrap peer, and holds at most
+/// <see cref="MaxPeers"/> entries. An entry is skipped after <see cref="MaxFailures"/> failed dials. It is removed only once some other peer has been reached,
+/// because until then this machine is probably offline.
 /// </summary>
 internal sealed record RecentPeers
 {
@@ -48,8 +48,8 @@ internal sealed record RecentPeers
     public string ToText() => new StringBuilder().AppendJoin('\n', Addresses).Append('\n').ToString();
 
     /// <summary>
-    /// Returns the addresses that have not been reached since startup and are below the failure limit. Returns all addresses if no peer is connected, because
-    /// this peer was then probably offline.
+    /// Returns the addresses that have not been reached since startup and have not failed too often. If no peer is connected, returns all addresses, because
+    /// the earlier failures probably mean that this machine was offline.
     /// </summary>
     public IReadOnlyList<Multiaddr> GetAddressesToDial(IReadOnlySet<PeerId> connected) =>
         [.. Peers.Where(p => connected.Count == 0 || (!p.Reached && p.Failures < MaxFailures && !connected.Contains(p.Peer))).Select(p => p.Address)];

@@ -72,7 +72,7 @@ public static class TransportExtensions
 
     /// <summary>
     /// Registers the network actors <see cref="ActorKeys.Connections"/>, <see cref="ActorKeys.Gossip"/> and <see cref="ActorKeys.Dht"/>. Each has its own
-    /// guardian, so a failure in one does not affect the other two. Call this method before registering the primitives that use them.
+    /// supervisor, so a failure in one does not affect the other two. Call this method before registering any actors that use them.
     /// </summary>
     public static AkkaConfigurationBuilder WithTransport(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -92,8 +92,8 @@ public static class TransportExtensions
         );
 
     /// <summary>
-    /// Joins the mesh through the bootstrap peers and the peers saved from earlier runs, and keeps this peer connected. Call this method last, so that the peer
-    /// is ready to serve when other peers discover it.
+    /// Joins the network and keeps this peer connected, using the bootstrap peers and the peers saved before the last restart. Call this method last, so that
+    /// this peer is ready to serve when other peers discover it.
     /// </summary>
     public static AkkaConfigurationBuilder WithBootstrap(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(

@@ -3,8 +3,8 @@ using System.ComponentModel.DataAnnotations;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// A local API request whose result is a <typeparamref name="TResult"/>. The request record is the single definition of its method's parameters. Validation
-/// rules, JSON Schema and documentation are generated from the record's parameters, attributes and doc comments.
+/// A local API request whose result is a <typeparamref name="TResult"/>. The request record is the only place where the API method's parameters are defined.
+/// Validation rules, JSON Schema and documentation are generated from the record's parameters, attributes and doc comments.
 /// </summary>
 /// <typeparam name="TResult">The result type.</typeparam>
 public interface IRequest<TResult>;
@@ -30,13 +30,14 @@ public sealed class RepeatableAttribute : Attribute;
 public sealed class IdempotencyKeyAttribute : Attribute;
 
 /// <summary>
-/// Allows API results to be passed back unchanged as this record. Fields of the listed result types that this record does not define are accepted and ignored.
+/// Lets a client pass an earlier API result, unchanged, where this record is expected. The attribute lists the accepted result types. Any of their fields that
+/// this record does not define are ignored.
 /// </summary>
 /// <param name="answers">The result types that may be passed back.</param>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class TakesBackAttribute(params Type[] answers) : Attribute
 {
-    /// <summary>The result types that may be passed back.</summary>
+    /// <summary>The result types that a client may pass in place of the record.</summary>
     public IReadOnlyList<Type> Answers { get; } = answers;
 }
 

@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// A signed amount that may exceed the range of a decimal. The amount is serialized as a JSON number. If a number could lose precision, it is serialized as a
-/// string that contains an integer count of the smallest unit (wei, or millionths of the currency unit).
+/// A positive or negative amount that may exceed the range of a decimal. The amount is normally serialized as a JSON number. If that could lose precision, the
+/// amount is serialized as a string instead. The string contains an integer count of the smallest unit (wei, or millionths of the currency unit).
 /// </summary>
 /// <param name="Text">The digits of the amount.</param>
 /// <param name="IsText">Whether the amount is serialized as a JSON string instead of a number.</param>

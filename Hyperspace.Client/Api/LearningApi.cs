@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>Records a run (trajectory) and gossips it to every peer that follows its task type.</summary>
+/// <summary>Records a run (trajectory) and gossips it to every peer that follows the run's task type.</summary>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Steps">The steps of the run. A session's trace can be passed unchanged. The maximum size of the whole run is 256 KiB.</param>
 /// <param name="Reward">The reward of the run. Higher is better.</param>
@@ -81,7 +81,7 @@ public sealed record RunStep(
     string? Error = null
 );
 
-/// <summary>Suggests goals to practice next, most valuable first. The suggested goals succeed only some of the time.</summary>
+/// <summary>Suggests goals to practice next, most valuable first. A goal is suggested if runs with that goal sometimes succeed and sometimes fail.</summary>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Limit">The maximum number of goals to return.</param>
 [Method("selfImproving.curriculum"), Repeatable]
@@ -96,7 +96,8 @@ public sealed record SelfImprovingQuery([MaxLength(64)] string TaskType, JsonEle
     : IRequest<IReadOnlyList<Run>>;
 
 /// <summary>
-/// Returns a run by its trajectory ID. If the stored run is truncated and full is true, fetches the complete run from its author or a connected peer.
+/// Returns a run by its trajectory ID. If the stored run is truncated and the full parameter is true, fetches the complete run from its author or a connected
+/// peer.
 /// </summary>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="TrajectoryId">The trajectory ID: 64 lowercase hex digits.</param>
@@ -104,7 +105,7 @@ public sealed record SelfImprovingQuery([MaxLength(64)] string TaskType, JsonEle
 [Method("selfImproving.get"), Repeatable]
 public sealed record SelfImprovingGet([MaxLength(64)] string TaskType, [MaxLength(64)] string TrajectoryId, bool Full = false) : IRequest<Run>;
 
-/// <summary>Adds insights from a run to the playbook of a task type. Returns the bullets that were added or reinforced.</summary>
+/// <summary>Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) that were added or reinforced.</summary>
 /// <param name="Outcome">The outcome of the run.</param>
 /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
 /// <param name="Execution">The run that produced the insights, as a trajectory ID or a free-form description.</param>
@@ -117,7 +118,7 @@ public sealed record LearningReflect(
     [MaxLength(64)] string TaskType = "general"
 ) : IRequest<PlaybookBullets>;
 
-/// <summary>Follows a task type, so that this peer receives its runs. The subscription persists across restarts.</summary>
+/// <summary>Subscribes this peer to a task type, so that it receives other peers' runs of that type. The subscription persists across restarts.</summary>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 [Method("learning.follow"), Repeatable]
 public sealed record LearningFollow([MaxLength(64)] string TaskType) : IRequest<FollowedTaskType>;
@@ -134,8 +135,8 @@ public sealed record LearningTaskTypes([MaxLength(2048)] string? Query = null, [
 public sealed record LearningPlaybook([MaxLength(64)] string TaskType) : IRequest<PlaybookBullets>;
 
 /// <summary>
-/// Returns playbook bullets, example runs and notes to use in the next run, and follows the task type. Pass the returned contextId to
-/// selfImproving.recordTrajectory so that the context is credited with the run's outcome.
+/// Returns playbook advice, example runs and notes to use in the next run. Also subscribes this peer to the task type. Pass the returned contextId to
+/// selfImproving.recordTrajectory, so that the peer can learn whether this context helped.
 /// </summary>
 /// <param name="TaskType">The task type: 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Input">The input of the next run.</param>
@@ -167,7 +168,7 @@ public sealed record RecordedRun(string TrajectoryId);
 /// <param name="BodyByHash">Whether the record refers to its long strings by hash. Other peers then fetch those strings on demand.</param>
 public sealed record RunPreview(Run Run, IReadOnlyList<Replacement> Replacements, int Bytes, bool BodyByHash);
 
-/// <summary>A group of secrets that were redacted from one field of a run.</summary>
+/// <summary>The number of secrets of one kind that were redacted from one field of a run.</summary>
 /// <param name="Field">The path of the field, such as steps[0].input.</param>
 /// <param name="Kind">The kind of secret, such as "email".</param>
 /// <param name="Count">The number of redacted occurrences.</param>
@@ -235,7 +236,7 @@ public sealed record KnownStep(
 /// <param name="Failed">The trajectory ID of a failed run to repair, or null if no run needs repair.</param>
 public sealed record PracticeGoal(string Goal, string Input, double SuccessRate, long Attempts, double Value, string Why, string? Failed);
 
-/// <summary>A list of playbook bullets.</summary>
+/// <summary>A list of playbook entries (bullets).</summary>
 /// <param name="Bullets">The bullets, best first.</param>
 public sealed record PlaybookBullets(IReadOnlyList<Bullet> Bullets);
 
@@ -272,7 +273,7 @@ public sealed record KnownTaskType(string TaskType, bool Followed, int Peers, do
 /// <param name="TaskType">The name of the task type.</param>
 public sealed record FollowedTaskType(string TaskType);
 
-/// <summary>The learned context for a run.</summary>
+/// <summary>The playbook advice, example runs and notes that an agent should use in its next run.</summary>
 /// <param name="Bullets">The playbook bullets that are relevant to the input.</param>
 /// <param name="Exemplars">Successful runs with similar inputs.</param>
 /// <param name="ContextId">The ID of this context. Pass it to selfImproving.recordTrajectory.</param>

@@ -29,32 +29,38 @@ public sealed record LedgerStatement(
 ) : IRequest<AccountStatement>;
 
 /// <summary>
-/// Audits the ledger by recomputing it from the payments journal. Verifies every entry, balance and closed round, checks that each currency sums to zero, and
-/// compares the ledger with each channel's own state.
+/// Audits the ledger by recomputing it from the payments journal. Verifies every entry, every balance and every closed settlement round. Also checks that the
+/// balances in each currency sum to zero, and that the ledger agrees with the state of each payment channel.
 /// </summary>
 /// <param name="Account">Audits only the lines and balance of this account.</param>
 [Method("ledger.audit"), Repeatable]
 public sealed record LedgerAudit([MaxLength(240)] string? Account = null) : IRequest<Audit>;
 
-/// <summary>Lists the settlements of this peer and those received from other peers, and reports whether they agree.</summary>
+/// <summary>
+/// Lists the settlements that this peer issued or received, and reports whether they agree. A settlement states a peer's net debts with other peers for one
+/// period (round).
+/// </summary>
 /// <param name="Round">Returns only this round, such as 20261123T075000Z. If omitted, the most recent rounds are returned.</param>
 [Method("ledger.settlements"), Repeatable]
 public sealed record LedgerSettlements([MaxLength(32)] string? Round = null) : IRequest<Settlements>;
 
-/// <summary>Closes and publishes the current settlement round immediately. Rounds also close automatically at the end of their period.</summary>
+/// <summary>
+/// Ends the current settlement period (round) immediately and publishes this peer's settlement for it. Rounds also end automatically on a schedule.
+/// </summary>
 [Method("ledger.closeRound")]
 public sealed record LedgerCloseRound : IRequest<Settlement>;
 
 /// <summary>
-/// Returns the credit that another peer has left with this peer, per currency. Debts in both directions are netted. The same figures are reported to the other
-/// peer.
+/// Returns how much more another peer may spend on credit with this peer, per currency. Debts in opposite directions offset each other. The same figures are
+/// reported to the other peer.
 /// </summary>
 /// <param name="Peer">The ID of the other peer.</param>
 [Method("ledger.credit"), Repeatable]
 public sealed record LedgerCredit([MaxLength(240)] string Peer) : IRequest<IReadOnlyList<Credit>>;
 
 /// <summary>
-/// Sets another peer's credit limit, which is the amount that it may owe this peer without an escrow. The deposits of existing channels are not affected.
+/// Sets another peer's credit limit: the amount that the other peer may owe this peer without funds in escrow. The deposits of existing channels are not
+/// affected.
 /// </summary>
 /// <param name="Peer">The ID of the other peer.</param>
 /// <param name="Limit">The maximum net amount that the other peer may owe. If omitted, the default limit (--max-credit) applies.</param>
@@ -159,7 +165,7 @@ public sealed record StatementLine(
 /// <param name="Differences">The differences found, one sentence each.</param>
 public sealed record Audit(bool Ok, long Events, long Entries, int Channels, int Busy, IReadOnlyList<SkippedEvents> Skipped, IReadOnlyList<string> Differences);
 
-/// <summary>The journal events of one type that this version does not recognize.</summary>
+/// <summary>The number of journal events of one type that were skipped because this software version does not recognize the type.</summary>
 /// <param name="Manifest">The event type (the manifest in the journal).</param>
 /// <param name="Count">The number of skipped events.</param>
 public sealed record SkippedEvents(string Manifest, long Count);
@@ -170,7 +176,7 @@ public sealed record SkippedEvents(string Manifest, long Count);
 /// <param name="Pairs">A comparison for each pair of peers that list each other as counterparties.</param>
 public sealed record Settlements(IReadOnlyList<Settlement> Own, IReadOnlyList<Settlement> Heard, IReadOnlyList<SettlementPair> Pairs);
 
-/// <summary>A peer's settlement for one round.</summary>
+/// <summary>A peer's statement of its net debts with other peers for one settlement period (round).</summary>
 /// <param name="PeerId">The ID of the peer that issued the settlement.</param>
 /// <param name="Round">The round ID, which is the start of the round's period in UTC, such as 20261123T075000Z.</param>
 /// <param name="Published">Whether the settlement has been published to the network.</param>
@@ -184,7 +190,7 @@ public sealed record Settlement(string PeerId, string Round, bool Published, IRe
 /// <param name="Position">The cumulative net amount over all rounds up to and including this round.</param>
 public sealed record SettlementLine(string Counterparty, string Currency, ExactNumber Net, ExactNumber Position);
 
-/// <summary>A comparison of two peers' settlements with each other for one round.</summary>
+/// <summary>A comparison of what two peers each report that they owe one another for one settlement period (round).</summary>
 /// <param name="Round">The round ID.</param>
 /// <param name="PeerId">The ID of the first peer.</param>
 /// <param name="Counterparty">The ID of the second peer.</param>

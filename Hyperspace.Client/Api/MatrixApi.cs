@@ -36,8 +36,8 @@ public sealed record MatrixRegister(
 public sealed record MatrixUnregister([AllowedValues("skill", "agent")] string Type, [MaxLength(128)] string Name) : IRequest<CapabilityName>;
 
 /// <summary>
-/// Votes on a search result. The vote is gossiped to all peers and affects their rankings as well as this peer's. A vote on one of this peer's own capabilities
-/// counts only on this peer.
+/// Votes on a search result. The vote is gossiped and affects the search rankings of all peers, including this one. A vote on one of this peer's own tools,
+/// skills or agents affects only this peer's rankings.
 /// </summary>
 /// <param name="Vote">The vote: 1 if the result was useful, or -1 if it was not.</param>
 /// <param name="Id">The capability ID, as returned by matrix.search. Pass either id or result.</param>

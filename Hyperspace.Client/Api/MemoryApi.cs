@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Stores a note in the distributed memory. Returns after two other peers have written the note to disk, or all available peers if there are fewer. The copies
-/// field of the result is the number of replicas, including this peer.
+/// Stores a note in the distributed memory. Returns after two other peers have written the note to disk. If fewer than two are available, waits only for those.
+/// The copies field of the result is the number of peers that store the note, including this peer.
 /// </summary>
 /// <param name="Content">The content of the note. A value that is not a string is stored as JSON text.</param>
 /// <param name="SessionId">The ID of the session to associate with the note.</param>
@@ -62,7 +62,7 @@ public sealed record MemoryGet([MaxLength(67)] string Id) : IRequest<KeptMemory>
 public sealed record MemoryList([MaxLength(128)] string? SessionId = null, [MaxLength(67)] string? Before = null, [Range(1, 100)] int Limit = 100)
     : IRequest<IReadOnlyList<KeptMemory>>;
 
-/// <summary>Permanently deletes your notes from all peers. Pass exactly one of id, sessionId and all.</summary>
+/// <summary>Permanently deletes your notes from all peers. Pass exactly one of the parameters "id", "sessionId" and "all".</summary>
 /// <param name="Id">The ID of the note to delete.</param>
 /// <param name="SessionId">The ID of the session whose notes to delete.</param>
 /// <param name="All">Whether to delete all of your notes.</param>

@@ -34,8 +34,8 @@ public sealed record NodePeers : IRequest<IReadOnlyList<ConnectedPeer>>;
 public sealed record NodeNeighbours : IRequest<IReadOnlyList<Neighbour>>;
 
 /// <summary>
-/// Returns recent events on this peer. Over /ws or in an NDJSON response, later events follow as node.events notifications until the connection closes. A slow
-/// client receives the latest events and the number of dropped events.
+/// Returns recent events on this peer. Over /ws or in an NDJSON response, later events follow as node.events notifications until the connection closes. If the
+/// client reads too slowly, older events are dropped, and the client receives a count of them.
 /// </summary>
 [Method("node.watch"), Repeatable]
 public sealed record NodeWatch : IRequest<PeerEvents>;
@@ -73,7 +73,9 @@ public sealed record GossipSubscribe([Length(1, 256)] string Topic) : IRequest<S
 [Method("gossip.unsubscribe"), Repeatable]
 public sealed record GossipUnsubscribe([Length(1, 256)] string Topic) : IRequest<EndedSubscription>;
 
-/// <summary>Returns a peer's reputation as a provider, and the weight that this peer gives to its shared experience.</summary>
+/// <summary>
+/// Returns a peer's reputation as a tool provider. Also returns how much weight this peer gives to the experience that the other peer shares.
+/// </summary>
 /// <param name="PeerId">The ID of the peer to look up.</param>
 [Method("reputation.get"), Repeatable]
 public sealed record ReputationGet([MaxLength(128)] string PeerId) : IRequest<PeerReputation>;

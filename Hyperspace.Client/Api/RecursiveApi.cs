@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Delegates a task to the best available worker for its type, or executes a plan step by step. Returns when the task ends, unless wait is false. Over the
-/// WebSocket, recursive.progress notifications report progress during the wait. The total cost, including subtasks, never exceeds the budget.
+/// Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends, unless the wait parameter is
+/// false. Over the WebSocket, recursive.progress notifications report progress during the wait. The total cost, including subtasks, never exceeds the budget.
 /// </summary>
 /// <param name="Task">The task, as a string or structured data.</param>
 /// <param name="TaskType">
@@ -33,8 +33,8 @@ public sealed record RecursiveRun(
 ) : IRequest<TaskResult>;
 
 /// <summary>
-/// Creates a plan for a task from the known workers, using the model configured with hyperspace start --planner. Nothing is executed or paid. Review the plan,
-/// then pass it to recursive.run.
+/// Creates a plan that divides a task among the known workers. The plan is written by the model configured with hyperspace start --planner. Nothing is executed
+/// or paid. Review the plan, then pass it to recursive.run.
 /// </summary>
 /// <param name="Task">The task, as a string or structured data.</param>
 [Method("recursive.plan"), Repeatable]

@@ -54,8 +54,8 @@ public sealed record ToolProvider(
 public sealed record ToolUnregister([MaxLength(256)] string Name) : IRequest<ToolName>;
 
 /// <summary>
-/// Changes the price of a tool of this peer, leaving the rest of its definition unchanged. A call that relies on a previously agreed lower price fails with
-/// PRICE_CHANGED, and nothing is paid.
+/// Changes the price of a tool of this peer, leaving the rest of its definition unchanged. If a caller agreed to a lower price earlier, its call fails with
+/// PRICE_CHANGED and nothing is paid.
 /// </summary>
 /// <param name="Name">The tool's name or ID.</param>
 /// <param name="Price">The price per call, or per perTokens tokens for a streaming tool. Use 0 for a free tool.</param>
@@ -67,7 +67,7 @@ public sealed record ToolPrice([MaxLength(256)] string Name, decimal Price, [Cur
 [Method("tool.list"), Repeatable]
 public sealed record ToolList : IRequest<IReadOnlyList<Tool>>;
 
-/// <summary>Searches for tools in three tiers: the local registry, then the DHT, then gossip.</summary>
+/// <summary>Searches for tools in three sources (tiers), in order: the local registry, the DHT and gossip.</summary>
 /// <param name="Query">A natural-language description of the task.</param>
 /// <param name="Capabilities">The tags to match. A tool must have at least one of the tags, and ranks higher if it has more.</param>
 /// <param name="MinReputation">The minimum reputation of the provider. Providers with no negative evidence always pass this filter.</param>
@@ -95,9 +95,9 @@ public sealed record ToolDiscover(
 ) : IRequest<Either<IReadOnlyList<Tool>, Discovery>>;
 
 /// <summary>
-/// Calls a local or remote tool and charges the session's budget. Without maxPrice, the call pays at most the price that tool.discover last returned or that
-/// this peer last paid for the tool. The call fails with PRICE_CHANGED if the price is higher, or with PAYMENT_REQUIRED if no price was quoted. In both cases,
-/// nothing is paid.
+/// Calls a local or remote tool and charges the session's budget. If maxPrice is omitted, the limit is the last price that tool.discover returned or this peer
+/// paid for the tool. The call fails with PRICE_CHANGED if the current price exceeds the limit. It fails with PAYMENT_REQUIRED if the tool has a price and
+/// there is no limit to compare it with. In both cases, nothing is paid.
 /// </summary>
 /// <param name="ToolId">The tool ID, as returned by tool.discover.</param>
 /// <param name="SessionId">The ID of the session to charge.</param>
@@ -153,8 +153,8 @@ public sealed record ToolStream(
 ) : IRequest<StreamResult>;
 
 /// <summary>
-/// Registers an MCP server and offers the tools listed in the tools parameter to the network. If tools is omitted, nothing is offered, and the result lists the
-/// available tools. Returns after the server has started, which takes longer if the server must be downloaded first.
+/// Registers an MCP server and offers selected tools from it to the network. The "tools" parameter selects the tools. If that parameter is omitted, nothing is
+/// offered, and the result lists the available tools. Returns after the server has started, which takes longer if the server must be downloaded first.
 /// </summary>
 /// <param name="Url">The server address: stdio://COMMAND, or an http:// or https:// URL.</param>
 /// <param name="Args">The command-line arguments for a stdio server.</param>
@@ -228,13 +228,13 @@ public sealed record Tool(
     string Tier
 );
 
-/// <summary>The result of tool.discover when explain is true.</summary>
+/// <summary>The result of tool.discover when its explain parameter is true.</summary>
 /// <param name="Tools">The matching tools, best first.</param>
 /// <param name="Reason">The reason that no tools matched and a suggestion for changing the search, or null if tools were found.</param>
 /// <param name="Tiers">The statistics for each tier that was searched.</param>
 public sealed record Discovery(IReadOnlyList<Tool> Tools, string? Reason, IReadOnlyList<DiscoveryTier> Tiers);
 
-/// <summary>The statistics for one tier of a tool search.</summary>
+/// <summary>The statistics for one source (tier) of a tool search: the local registry, the DHT or gossip.</summary>
 /// <param name="Tier">The tier name: "registry", "dht" or "gossip".</param>
 /// <param name="Found">The number of tools that this tier found and earlier tiers did not, before filtering.</param>
 /// <param name="DurationMs">The time spent searching the tier, in milliseconds.</param>

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Contracts.Activity;
 
 /// <summary>
-/// Published on the actor system's event stream after this peer runs a tool for another party. Like <see cref="SessionStepDone"/>, this event is for monitoring
-/// only. No behavior depends on it, and it has no cost without subscribers.
+/// An event published on the actor system's event stream after this peer runs a tool for another party. Like <see cref="SessionStepDone"/>, this event is for
+/// monitoring only, and no behavior depends on it. It adds no overhead when there are no subscribers.
 /// </summary>
 /// <param name="Tool">The tool's name.</param>
 /// <param name="Caller">The caller, who is also the payer unless the tool is free.</param>

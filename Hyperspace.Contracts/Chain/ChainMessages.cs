@@ -4,9 +4,9 @@ namespace Hyperspace.Contracts.Chain;
 public static class ChainCommands
 {
     /// <summary>
-    /// Persists the intent to send a transaction, then sends the transaction and tracks it until it is final. Fees are raised as needed, and the transaction is
-    /// resent after a restart or a chain reorganization. At most one transaction per intent ID can take effect. Replies with <see cref="ChainIntentView"/> once
-    /// the intent is persisted, or with a <see cref="Refusal"/>.
+    /// Sends a transaction and tracks it until it is final. The request, called an intent, is persisted before the transaction is sent. Fees are raised as
+    /// needed, and the transaction is resent after a restart or a chain reorganization. At most one transaction per intent ID can take effect. Replies with
+    /// <see cref="ChainIntentView"/> once the intent is persisted, or with a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="IntentId">The intent ID, such as <c>close-0x…</c>, with 1 to 160 characters.</param>
     /// <param name="ChainId">The EIP-155 ID of a configured chain.</param>
@@ -14,20 +14,23 @@ public static class ChainCommands
     /// <param name="Data">The call data: <c>0x</c> followed by hex digits.</param>
     public sealed record Submit(string IntentId, ulong ChainId, string To, string Data);
 
-    /// <summary>Gets the state of a transaction intent. Replies with <see cref="ChainIntentView"/>, or with a NOT_FOUND <see cref="Refusal"/>.</summary>
+    /// <summary>
+    /// Gets the state of a submitted transaction by its intent ID. Replies with <see cref="ChainIntentView"/>, or with a NOT_FOUND <see cref="Refusal"/>.
+    /// </summary>
     public sealed record Get(string IntentId);
 
     /// <summary>
-    /// Waits until a transaction intent is final, then replies like <see cref="Get"/>. If the timeout elapses first, replies with the current state.
+    /// Waits until a submitted transaction is final, then sends the same reply as the <see cref="Get"/> command. If the timeout elapses first, replies with the
+    /// current state.
     /// </summary>
     public sealed record Await(string IntentId, TimeSpan Timeout);
 }
 
-/// <summary>The status of a transaction intent.</summary>
+/// <summary>The status of a request to send a transaction.</summary>
 public enum ChainIntentStatus
 {
     /// <summary>
-    /// The intent is persisted, and the transaction has been sent or is about to be sent. This status is never a failure, however long it lasts.
+    /// The request is persisted, and the transaction has been sent or is about to be sent. This status never indicates a failure, no matter how long it lasts.
     /// </summary>
     Pending,
 
@@ -38,8 +41,8 @@ public enum ChainIntentStatus
     Reverted,
 
     /// <summary>
-    /// The transaction was not sent because its simulation reverted, or another program used the wallet's nonce. The transaction had no effect and is not
-    /// retried.
+    /// Either the transaction was not sent because it reverted in simulation, or another program used the wallet's nonce first. The transaction had no effect
+    /// and is not retried.
     /// </summary>
     Rejected,
 }

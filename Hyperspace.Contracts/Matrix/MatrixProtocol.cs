@@ -17,7 +17,7 @@ public sealed record Capability(string Id, string Type, string Name, string Desc
 /// <param name="Why">A sentence that lists the rankers that matched the capability.</param>
 public sealed record MatrixHit(Capability Capability, double Score, string Why);
 
-/// <summary>Commands for the matrix actor, which ranks capabilities.</summary>
+/// <summary>Commands for the matrix actor, which searches and ranks tools, skills and agents.</summary>
 public static class MatrixCommands
 {
     /// <summary>Searches for capabilities that match a task, best first. Replies with <see cref="MatrixHits"/> or a <see cref="Refusal"/>.</summary>
@@ -32,8 +32,9 @@ public static class MatrixCommands
     public sealed record Feedback(string Id, string Query, int Vote);
 
     /// <summary>
-    /// Records how well capabilities served a query in a local run. The outcomes are published in the next model delta instead of as votes. Replies with
-    /// <see cref="RunObserved"/> once they are persisted. No reply is sent if the write fails.
+    /// Records whether the capabilities used for a query in a local run succeeded. The outcomes are not published as individual votes. They are included in
+    /// this peer's next update of its shared ranking statistics. Replies with <see cref="RunObserved"/> once the outcomes are persisted. No reply is sent if
+    /// the write fails.
     /// </summary>
     /// <param name="RunId">The run ID, which prevents the same run from being counted twice.</param>
     /// <param name="Query">The input of the run.</param>

@@ -6,7 +6,8 @@ namespace Hyperspace.Contracts.Memory;
 public static class MemoryCommands
 {
     /// <summary>
-    /// Stores a note. Replies with <see cref="MemoryStored"/> after two other peers have written the note to disk, or all available peers if there are fewer.
+    /// Stores a note. Replies with <see cref="MemoryStored"/> after two other peers have written the note to disk. If fewer than two are available, waits only
+    /// for those.
     /// </summary>
     /// <param name="SessionId">The ID of the session to associate with the note, or an empty string for no session.</param>
     /// <param name="Content">The content of the note.</param>
@@ -64,7 +65,7 @@ public static class MemoryCommands
         public override string ToString() => nameof(Restore);
     }
 
-    /// <summary>Increases an author's storage quota on this peer. Replies with <c>Done</c> once the grant is persisted.</summary>
+    /// <summary>Increases the amount of storage that an author's notes may use on this peer. Replies with <c>Done</c> once the increase is persisted.</summary>
     /// <param name="Author">The author's peer ID.</param>
     /// <param name="Bytes">The number of bytes to add to the author's quota.</param>
     /// <param name="Until">The time at which the grant expires.</param>

@@ -3,8 +3,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Contracts.Micropayments;
 
 /// <summary>
-/// The payer's local key for a channel. A payer has one open channel per payee and currency. Other peers identify the channel by its ID, which changes when the
-/// channel is closed and reopened.
+/// The key by which a payer identifies a channel locally. The key consists of the payee and the currency, because a payer has one open channel for each such
+/// pair. Other peers use the channel ID instead. Unlike the key, the ID changes when the channel is closed and reopened.
 /// </summary>
 public readonly record struct ChannelKey
 {

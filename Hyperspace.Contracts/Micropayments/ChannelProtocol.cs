@@ -15,9 +15,10 @@ public interface IPayerChannelMessage
 public static class PayerChannelCommands
 {
     /// <summary>
-    /// Signs a voucher that adds <paramref name="Price"/> to the cumulative amount, first opening a channel with the payee if needed. The voucher is persisted
-    /// before the reply. At most <c>PeerOptions.VoucherWindow</c> vouchers are in flight, and further commands are queued until a <see cref="ReportOutcome"/>
-    /// frees a slot. Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>. A retry with the same request ID returns the same voucher.
+    /// Signs a voucher that adds <paramref name="Price"/> to the channel's cumulative amount. If no channel to the payee is open, opens one first. The voucher
+    /// is persisted before the reply is sent. At most <c>PeerOptions.VoucherWindow</c> vouchers can be in flight. Further commands wait until a
+    /// <see cref="ReportOutcome"/> command completes one of those vouchers. Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>. A retry with
+    /// the same request ID returns the same voucher.
     /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="RequestId">The ID of the paid request, which is also the session's reservation ID.</param>
@@ -85,13 +86,14 @@ public static class PayerChannelCommands
     /// <summary>
     /// Closes the open channel. After all in-flight vouchers complete, a final voucher for the spent amount is sent, and the rest of the deposit is refunded.
     /// The operation is persisted and resumes after a restart. If a channel ID is specified, it must match the open channel. Replies with
-    /// <see cref="PayerChannelView"/> once the channel is closed or the payee has started to close it on chain, or with a <see cref="Refusal"/>.
+    /// <see cref="PayerChannelView"/> once the channel is closed, or once the payee has started to close it on chain. Replies with a <see cref="Refusal"/> on
+    /// failure.
     /// </summary>
     public sealed record Close(ChannelKey ChannelKey, ChannelId? ChannelId = null) : IPayerChannelMessage;
 
     /// <summary>
-    /// Reports the outcome of an in-flight voucher. If the outcome is <see cref="PaymentOutcome.Unknown"/>, the channel queries the payee and uses its
-    /// response. Replies with <see cref="PaymentStatus"/>.
+    /// Reports the outcome of an in-flight voucher. If the outcome is <see cref="PaymentOutcome.Unknown"/>, the channel actor asks the payee whether it
+    /// accepted the voucher. Replies with <see cref="PaymentStatus"/>.
     /// </summary>
     public sealed record ReportOutcome(ChannelKey ChannelKey, string RequestId, PaymentOutcome Outcome) : IPayerChannelMessage;
 
@@ -106,8 +108,9 @@ public static class PayerChannelCommands
     }
 
     /// <summary>
-    /// Applies and persists the payee's refund for a failed call. The refunded amount becomes balance for later payments. The refund is ignored if it is not
-    /// signed by the payee, matches no payment, exceeds the payment, or was already applied. Replies with <see cref="PaymentStatus"/>.
+    /// Applies and persists the payee's refund for a failed call. The refunded amount stays in the channel and can be used for later payments. A refund is
+    /// ignored unless it is signed by the payee and matches a payment. It is also ignored if it exceeds that payment or was already applied. Replies with
+    /// <see cref="PaymentStatus"/>.
     /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="RequestId">The request ID of the failed call.</param>
@@ -193,32 +196,37 @@ public sealed record PayerChannelView(
     public Amount CallRefunds { get; init; }
 }
 
-/// <summary>All channels for one channel key. The open channel is last, and earlier channels are used up or closed.</summary>
+/// <summary>
+/// All channels that this peer has opened to one payee in one currency. The open channel is last, and earlier channels are used up or closed.
+/// </summary>
 public sealed record PayerChannelHistory(IReadOnlyList<PayerChannelView> Channels);
 
 /// <summary>Gets all channels in which this peer is the payer or the payee. Replies with <see cref="ChannelTotals"/>.</summary>
 public sealed record GetChannelTotals;
 
-/// <summary>The amounts paid and received over each of this peer's channels since its data directory was created.</summary>
+/// <summary>
+/// The amounts paid and received over each of this peer's channels. The amounts cover the whole time since the peer's data directory was created.
+/// </summary>
 public sealed record ChannelTotals(IReadOnlyList<PayerChannelView> Paying, IReadOnlyList<PayeeChannelView> Receiving);
 
-/// <summary>Commands that channel actors send to the list of this peer's channels.</summary>
+/// <summary>Commands that channel actors send to the actor that maintains the list of this peer's channels.</summary>
 public static class ChannelListCommands
 {
     /// <summary>
-    /// Adds a payer channel to the persistent list before this peer pays over it. Replies with <see cref="ChannelListed"/> or a <see cref="Refusal"/>.
+    /// Adds an outgoing channel to the persistent list of channels. Sent before this peer first pays over the channel. Replies with <see cref="ChannelListed"/>
+    /// or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record AddPayer(ChannelKey ChannelKey);
 
     /// <summary>
-    /// Admits an incoming channel or top-up if the payer's credit-backed deposits stay within the credit limit in total. The command is persisted and
-    /// idempotent. Replies with <see cref="ChannelListed"/>, or with a CHANNEL_REFUSED <see cref="Refusal"/>.
+    /// Requests approval for a new incoming channel or a top-up. The request is approved if the payer's credit-backed deposits, added together, stay within its
+    /// credit limit. The command is persisted and idempotent. Replies with <see cref="ChannelListed"/>, or with a CHANNEL_REFUSED <see cref="Refusal"/>.
     /// </summary>
     public sealed record AdmitPayee(ChannelId ChannelId, string PayerPeerId, Amount Deposit);
 
     /// <summary>
-    /// Releases the credit of a closed incoming channel, except for the amount still owed (in micro-units). The command is persisted and idempotent. Replies
-    /// with <see cref="ChannelListed"/>.
+    /// Frees the credit that a payer was using for a channel that is now closed. The amount that the payer still owes (in micro-units) continues to count
+    /// against its credit limit. The command is persisted and idempotent. Replies with <see cref="ChannelListed"/>.
     /// </summary>
     public sealed record ReleasePayee(ChannelId ChannelId, ulong OwedMicro);
 
@@ -226,8 +234,9 @@ public static class ChannelListCommands
     public sealed record GetByPayer(string PayerPeerId, Currency Currency);
 
     /// <summary>
-    /// Requests a refund from the payer's small daily allowance. Sent when a call fails and the payer's payments for served calls do not cover the refund.
-    /// Replies with <see cref="ChannelListed"/>, or with a RATE_LIMITED <see cref="Refusal"/>.
+    /// Requests approval to refund a failed call. Refunds are normally limited to what the payer has paid for successful calls. This command is sent when that
+    /// amount is not enough, and uses one of the few extra refunds that each payer gets per day. Replies with <see cref="ChannelListed"/>, or with a
+    /// RATE_LIMITED <see cref="Refusal"/>.
     /// </summary>
     public sealed record AdmitRefund(string PayerId);
 }

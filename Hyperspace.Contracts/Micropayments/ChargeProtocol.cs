@@ -2,7 +2,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Contracts.Micropayments;
 
-/// <summary>Identifies the charges of one payer in one currency.</summary>
+/// <summary>Identifies one payer and currency. The payer's per-call HTTP payments (charges) are tracked under this key.</summary>
 /// <param name="Value">The key in the form <c>{address}:{currency}</c>. The address is <c>0x</c> followed by 40 lowercase hex digits.</param>
 public readonly record struct PayerKey(string Value)
 {
@@ -10,7 +10,7 @@ public readonly record struct PayerKey(string Value)
     public override string ToString() => Value;
 }
 
-/// <summary>A message for the actor that manages the charges of one payer in one currency.</summary>
+/// <summary>A message for the actor that manages one payer's per-call HTTP payments (charges) in one currency.</summary>
 public interface IChargeMessage
 {
     /// <summary>The local key of the payer.</summary>
@@ -40,7 +40,8 @@ public sealed record ChargeAuthorization(
 )
 {
     /// <summary>
-    /// The identity of the authorization in the token contract. Each authorization is counted once, regardless of which credential carries it.
+    /// The ID that distinguishes this authorization in the token contract: its chain, token and nonce. An authorization is counted only once, even if it
+    /// arrives in different payment credentials.
     /// </summary>
     public string PaymentId => $"{ChainId}:{Token}:{Nonce}";
 
@@ -48,13 +49,14 @@ public sealed record ChargeAuthorization(
     public PayerKey PayerKey => new($"{From}:{Value.Currency}");
 }
 
-/// <summary>Commands for the actor that manages one payer's charges.</summary>
+/// <summary>Commands for the actor that manages one payer's per-call HTTP payments (charges).</summary>
 public static class ChargeCommands
 {
     /// <summary>
-    /// Accepts a verified authorization for one request, and persists it before the reply. Replies with <see cref="ChargeAccepted"/> or a
-    /// <see cref="Refusal"/>. The refusal code is CONFLICT if the authorization was used for another request, ALREADY_SERVED if it may have become public,
-    /// PAYER_OWES, PAYMENT_INSUFFICIENT, or RATE_LIMITED if the cap is reached.
+    /// Accepts a verified authorization as payment for one request, and persists it before replying. Replies with <see cref="ChargeAccepted"/> or a
+    /// <see cref="Refusal"/>. The refusal code is CONFLICT if the authorization was used for another request. It is ALREADY_SERVED if the authorization was
+    /// already used and may now be public on chain. It is PAYER_OWES if earlier payments could not be settled, and PAYMENT_INSUFFICIENT if the payer lacks the
+    /// funds. It is RATE_LIMITED if the payer has reached the limit on unsettled payments.
     /// </summary>
     /// <param name="PayerKey">The key of the payer who signed the authorization.</param>
     /// <param name="Authorization">The signed authorization.</param>
@@ -63,7 +65,10 @@ public static class ChargeCommands
     /// <param name="Funds">The payer's on-chain token balance.</param>
     public sealed record Accept(PayerKey PayerKey, ChargeAuthorization Authorization, string Fingerprint, string? IdempotencyKey, Amount Funds) : IChargeMessage
     {
-        /// <summary>Whether the credential contains data that never appears on chain, so that only the payer can present it.</summary>
+        /// <summary>
+        /// Whether the payment credential contains data that never appears on chain. If so, a third party cannot rebuild the credential from the settlement
+        /// transaction.
+        /// </summary>
         public bool IsSecret { get; init; }
 
         /// <summary>The tool that the authorization pays for, or null if the payment is not for a tool.</summary>
@@ -82,8 +87,9 @@ public static class ChargeCommands
     }
 
     /// <summary>
-    /// Persists that the tool of a paid request failed, and waives the charge. Waivers are limited to the revenue from the payer's served calls plus a small
-    /// daily allowance, so that a payer cannot get free work by provoking failures. This command is idempotent. Replies with <see cref="ChargeEnded"/>.
+    /// Records that the tool of a paid request failed, and waives the charge. Waivers are limited, so that a payer cannot get free work by provoking failures.
+    /// The limit is what the payer has paid for successful calls, plus a few extra waivers per day. This command is idempotent. Replies with
+    /// <see cref="ChargeEnded"/>.
     /// </summary>
     /// <param name="PayerKey">The key of the payer.</param>
     /// <param name="PaymentId">The <see cref="ChargeAuthorization.PaymentId"/> of the authorization.</param>
@@ -93,11 +99,12 @@ public static class ChargeCommands
     public sealed record Failed(PayerKey PayerKey, string PaymentId, string Reason, int Status, string BodyHash) : IChargeMessage
     {
         /// <summary>
-        /// Whether the payer has already been notified that the call is free, because no decision arrived in time. If true, the charge is waived.
+        /// Whether the payer has already been informed that the failed call is free. This happens when the decision about the waiver does not arrive in time.
+        /// If true, the charge is waived.
         /// </summary>
         public bool PayerWasNotified { get; init; }
 
-        /// <summary>The result for the payer if the charge is not waived, or null if there is no result to store.</summary>
+        /// <summary>The result to store for the payer in case the charge is not waived. Null if there is no result to store.</summary>
         public PaidOutcome? Outcome { get; init; }
     }
 
@@ -135,12 +142,12 @@ public sealed record ChargeEnded(PayerKey PayerKey, string PaymentId, bool IsRef
 /// <param name="Owed">The amount that could not be settled. The payer is not served while this amount is nonzero.</param>
 public sealed record ChargeView(PayerKey PayerKey, int Payments, Amount Unsettled, Amount Settled, Amount Owed) : IChargeReply;
 
-/// <summary>Commands that charge actors send to the list of payers with unsettled charges.</summary>
+/// <summary>Commands for the actor that maintains the list of payers with unsettled charges. Each payer's charge actor sends these commands.</summary>
 public static class ChargedPayerCommands
 {
     /// <summary>
-    /// Adds a payer to the persistent list before its authorizations are accepted. The charge actors of listed payers are activated at every startup. Replies
-    /// with <see cref="ChargedPayerListed"/>.
+    /// Adds a payer to the persistent list of payers with unsettled charges. Sent before any of the payer's authorizations are accepted. At every startup, the
+    /// charge actor of each listed payer is started. Replies with <see cref="ChargedPayerListed"/>.
     /// </summary>
     public sealed record Add(PayerKey PayerKey);
 
@@ -157,5 +164,7 @@ public sealed record ChargedPayerListed(PayerKey PayerKey);
 /// <summary>The payers that may have unsettled charges.</summary>
 public sealed record ChargedPayers(IReadOnlyList<PayerKey> PayerKeys);
 
-/// <summary>The reply to a command that ends a charge: <see cref="ChargeView"/> or <see cref="ChargeEnded"/>.</summary>
+/// <summary>
+/// The reply to a command that records whether a paid request was served or failed. The reply is a <see cref="ChargeView"/> or a <see cref="ChargeEnded"/>.
+/// </summary>
 public interface IChargeReply;

@@ -3,8 +3,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Contracts.Micropayments;
 
 /// <summary>
-/// Commands for the credit that this peer extends without an escrow. The channel list handles these commands, so the credit reported to payers matches the
-/// credit that is enforced.
+/// Commands that read and change how much other peers may owe this peer without funds in escrow. These commands are handled by the actor that enforces the
+/// credit limits, so the reported credit always matches the enforced credit.
 /// </summary>
 public static class CreditCommands
 {
@@ -12,16 +12,24 @@ public static class CreditCommands
     /// <param name="Counterparty">The peer ID of the counterparty.</param>
     public sealed record Get(string Counterparty);
 
-    /// <summary>Gets the credit figures that may be disclosed to a payer, for one currency. Replies with <see cref="AvailableCredit"/>.</summary>
+    /// <summary>
+    /// Gets a payer's credit limit and available credit in one currency. These figures may be disclosed to the payer. Replies with
+    /// <see cref="AvailableCredit"/>.
+    /// </summary>
     public sealed record GetAvailable(string PayerPeerId, Currency Currency);
 
-    /// <summary>Sets and persists a counterparty's credit limit. Existing deposits are not affected. Replies like <see cref="Get"/>.</summary>
+    /// <summary>
+    /// Sets and persists a counterparty's credit limit. Existing deposits are not affected. The reply is the same as for the <see cref="Get"/> command.
+    /// </summary>
     /// <param name="Counterparty">The peer ID of the counterparty.</param>
     /// <param name="Currency">The currency of the limit.</param>
     /// <param name="Limit">The new limit, or null to use this peer's default limit.</param>
     public sealed record SetLimit(string Counterparty, Currency Currency, Amount? Limit);
 
-    /// <summary>Persists a payment made to or from a counterparty outside a channel, which reduces the payer's debt. Replies like <see cref="Get"/>.</summary>
+    /// <summary>
+    /// Records a payment that this peer made or received outside a channel. The payment is persisted and reduces the payer's debt. The reply is the same as for
+    /// the <see cref="Get"/> command.
+    /// </summary>
     /// <param name="Counterparty">The peer ID of the counterparty.</param>
     /// <param name="Amount">The amount of the payment.</param>
     /// <param name="IsReceived">Whether this peer received the payment. If false, this peer made the payment.</param>
@@ -37,7 +45,7 @@ public static class CreditCommands
 /// <param name="AvailableMicro">The credit that is not yet allocated to a channel deposit.</param>
 public sealed record AvailableCredit(ulong LimitMicro, ulong AvailableMicro);
 
-/// <summary>The mutual credit with a counterparty in one currency.</summary>
+/// <summary>The credit limit and debts between this peer and one counterparty, in one currency.</summary>
 /// <param name="Counterparty">The peer ID of the counterparty.</param>
 /// <param name="Limit">The maximum net amount that the counterparty may owe.</param>
 /// <param name="Used">The counterparty's net debt to this peer, or zero if this peer is the net debtor.</param>
@@ -53,5 +61,5 @@ public sealed record CreditView(
     LedgerAmount Position
 );
 
-/// <summary>The mutual credit with a counterparty, with one entry per currency.</summary>
+/// <summary>The credit limits and debts between this peer and one counterparty, with one entry per currency.</summary>
 public sealed record PeerCredits(IReadOnlyList<CreditView> Credits);

@@ -7,10 +7,10 @@ namespace Hyperspace.Contracts.Micropayments;
 public static class FetchCommands
 {
     /// <summary>
-    /// Sends an HTTP request. If the server responds with 402 and a price of at most <paramref name="MaxPrice"/>, pays from the session's budget and resends
-    /// the request. Supports MPP <c>evm/charge</c>, x402 <c>exact</c> and MPP <c>stripe/charge</c>. Replies with <see cref="FetchResponse"/> or a
-    /// <see cref="Refusal"/>. PAYMENT_PENDING means that a signed payment was sent and its outcome is unknown. A retry with the same key resends that payment
-    /// and never signs a new one.
+    /// Sends an HTTP request and pays for it if required. If the server responds with 402 and a price of at most <paramref name="MaxPrice"/>, pays from the
+    /// session's budget and resends the request. Supports the MPP methods <c>evm/charge</c> and <c>stripe/charge</c>, and the x402 scheme <c>exact</c>. Replies
+    /// with <see cref="FetchResponse"/> or a <see cref="Refusal"/>. The refusal code PAYMENT_PENDING means that a signed payment was sent and its outcome is
+    /// unknown. A retry with the same idempotency key resends that payment and never signs a new one.
     /// </summary>
     /// <param name="SessionId">The session to charge.</param>
     /// <param name="Url">The URL to request. Payments require <c>https://</c>, or <c>http://</c> on the loopback interface.</param>
@@ -34,19 +34,25 @@ public static class FetchCommands
     );
 
     /// <summary>
-    /// Gets the session's last fetch that required a payment and was not paid, so that it can be resent with a different <see cref="Fetch.MaxPrice"/>. Replies
-    /// with that <see cref="Fetch"/> or a <see cref="Refusal"/>. The fetch is retained until this peer stops.
+    /// Gets the session's last HTTP request that required a payment but was not paid. The caller can then resend the request with a different
+    /// <see cref="Fetch.MaxPrice"/>. Replies with the original <see cref="Fetch"/> command or a <see cref="Refusal"/>. The request is retained until this peer
+    /// stops.
     /// </summary>
     /// <param name="SessionId">The session of the unpaid fetch.</param>
     /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same fetch, even after it has been paid.</param>
     public sealed record GetUnpaid(SessionId SessionId, string IdempotencyKey);
 
-    /// <summary>Determines the outcome of a fetch payment for which a session reserved budget. Replies with <see cref="PaymentStatus"/>.</summary>
+    /// <summary>
+    /// Determines the outcome of the payment for an HTTP request, for which a session has reserved budget. Replies with <see cref="PaymentStatus"/>.
+    /// </summary>
     /// <param name="ChannelKey">The reservation's channel key: <see cref="ChannelPrefix"/> followed by the idempotency key.</param>
     /// <param name="ReservationId">The ID of the session's reservation.</param>
     public sealed record Resolve(string ChannelKey, string ReservationId);
 
-    /// <summary>The channel key prefix of session reservations that are paid by a fetch.</summary>
+    /// <summary>
+    /// The prefix that marks a session's budget reservation as paying for an HTTP request. The reservation's channel key is this prefix followed by the
+    /// request's idempotency key.
+    /// </summary>
     public const string ChannelPrefix = "fetch:";
 }
 

@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Contracts.Micropayments;
 
 /// <summary>
-/// A signed ledger amount: positive for a debit, negative for a credit. The value is a string because totals and gas fees can exceed the range of
+/// A ledger amount, which is positive for a debit and negative for a credit. The value is a string because totals and gas fees can exceed the range of
 /// <see cref="Amount"/>.
 /// </summary>
 /// <param name="Units">A signed decimal integer. The unit is wei if the currency is <c>WEI</c>, and micro-units otherwise.</param>
@@ -13,7 +13,10 @@ public sealed record LedgerAmount(string Units, string Currency);
 /// <summary>Commands for the double-entry ledger. Each reply reflects all events that were in the payments journal when the command arrived.</summary>
 public static class LedgerCommands
 {
-    /// <summary>Starts the ledger's background work: catching up with the journal, closing rounds and receiving settlements. No reply is sent.</summary>
+    /// <summary>
+    /// Starts the ledger's background work: reading new events from the payments journal, closing settlement rounds and receiving other peers' settlements. No
+    /// reply is sent.
+    /// </summary>
     public sealed record Start;
 
     /// <summary>Gets account balances, sorted by account name. Replies with <see cref="LedgerBalances"/> or a <see cref="Refusal"/>.</summary>
@@ -36,8 +39,8 @@ public static class LedgerCommands
     public sealed record Audit(string? Account);
 
     /// <summary>
-    /// Closes the current round immediately. Replies with <see cref="SettlementView"/>, or with a CONFLICT <see cref="Refusal"/> if the round is empty or
-    /// already closed.
+    /// Ends the current settlement period (round) immediately. Replies with <see cref="SettlementView"/>, or with a CONFLICT <see cref="Refusal"/> if the round
+    /// is empty or already closed.
     /// </summary>
     public sealed record CloseRound;
 
@@ -103,7 +106,7 @@ public sealed record LedgerLine(long Cursor, string EntryId, DateTimeOffset Time
 /// <param name="Next">The cursor after which the next page starts, or 0 if this is the last page.</param>
 public sealed record LedgerStatement(string Account, IReadOnlyList<LedgerLine> Lines, long Next);
 
-/// <summary>The journal events of one type that have no ledger entry because this version does not recognize them.</summary>
+/// <summary>The number of journal events of one type that have no ledger entry, because this software version does not recognize the type.</summary>
 /// <param name="Manifest">The event type (the manifest in the journal).</param>
 /// <param name="Count">The number of skipped events.</param>
 public sealed record SkippedEvents(string Manifest, long Count);
@@ -132,14 +135,14 @@ public sealed record LedgerAudit(
 /// <param name="Position">The cumulative net amount over all rounds up to and including this round.</param>
 public sealed record SettlementLineView(string Counterparty, LedgerAmount Net, LedgerAmount Position);
 
-/// <summary>A peer's settlement for one round.</summary>
+/// <summary>A peer's statement of its net debts with other peers for one settlement period (round).</summary>
 /// <param name="PeerId">The ID of the peer that issued the settlement.</param>
 /// <param name="Round">The round ID, which is the start of the round's period in UTC, such as <c>20261123T075000Z</c>.</param>
 /// <param name="Lines">The settlement lines, one per counterparty and currency.</param>
 /// <param name="Published">Whether the settlement has been published to the network. Always true for settlements from other peers.</param>
 public sealed record SettlementView(string PeerId, string Round, IReadOnlyList<SettlementLineView> Lines, bool Published);
 
-/// <summary>A comparison of two peers' settlements with each other for one round.</summary>
+/// <summary>A comparison of what two peers each report that they owe one another for one settlement period (round).</summary>
 /// <param name="Round">The round ID.</param>
 /// <param name="Peer">The ID of the first peer.</param>
 /// <param name="Counterparty">The ID of the second peer.</param>

@@ -6,8 +6,8 @@ namespace Hyperspace.Contracts.Micropayments;
 public static class MeteringCommands
 {
     /// <summary>
-    /// Increases an in-flight stream payment by <paramref name="Increment"/>. Signs a voucher for the increase and persists it before the reply. Replies with
-    /// <see cref="VoucherSigned"/>, whose price is the total authorized for the stream, or with a <see cref="Refusal"/>.
+    /// Increases the amount authorized for a running stream by <paramref name="Increment"/>. Signs a voucher for the increase and persists it before replying.
+    /// Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>. The price in the reply is the total authorized for the stream so far.
     /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="RequestId">The request ID of the stream payment started by <see cref="PayerChannelCommands.Pay"/>.</param>
@@ -15,7 +15,7 @@ public static class MeteringCommands
     public sealed record Raise(ChannelKey ChannelKey, string RequestId, Amount Increment) : IPayerChannelMessage;
 
     /// <summary>
-    /// Records the final cost of a stream. The unused part of the authorized amount becomes balance for later payments. Replies with
+    /// Records the final cost of a stream. Any amount that was authorized but not used stays in the channel for later payments. Replies with
     /// <see cref="PaymentStatus"/>.
     /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
@@ -24,9 +24,10 @@ public static class MeteringCommands
     public sealed record EndStream(ChannelKey ChannelKey, string RequestId, Amount Cost) : IPayerChannelMessage;
 
     /// <summary>
-    /// Charges a stream up to the running total <paramref name="Total"/>. The increase over the previous total is deducted from the balance (accepted − spent)
-    /// and persisted before the reply. Deliver tokens only after the reply. A total that does not exceed the previous total is not charged. Replies with
-    /// <see cref="VoucherAccepted"/>, or with a PAYMENT_INSUFFICIENT <see cref="VoucherRefused"/> that contains the required cumulative amount.
+    /// Raises the total charged for a stream to <paramref name="Total"/>. The increase is deducted from the channel's balance, which is the amount accepted in
+    /// vouchers minus the amount spent. The charge is persisted before the reply is sent, so deliver tokens only after the reply. Nothing is charged if the
+    /// total has not increased. Replies with <see cref="VoucherAccepted"/> on success. If the balance is too low, replies with a PAYMENT_INSUFFICIENT
+    /// <see cref="VoucherRefused"/> that contains the required cumulative amount.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The payer's ID.</param>
@@ -40,8 +41,8 @@ public static class MeteringCommands
     }
 
     /// <summary>
-    /// Waits until vouchers raise the balance to at least <paramref name="Amount"/>, then replies with <see cref="VoucherAccepted"/>. Replies with
-    /// <see cref="VoucherRefused"/> if the channel closes or the wait times out (PAYMENT_INSUFFICIENT).
+    /// Waits until vouchers raise the channel's unspent balance to at least <paramref name="Amount"/>, then replies with <see cref="VoucherAccepted"/>. Replies
+    /// with <see cref="VoucherRefused"/> if the channel closes or the wait times out. After a timeout, the code is PAYMENT_INSUFFICIENT.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The payer's ID.</param>

@@ -1,8 +1,8 @@
 namespace Hyperspace.Contracts.Micropayments;
 
 /// <summary>
-/// The result of a paid call. The result is written to the payments journal with the event that completes the call, and is retained for a limited time in case
-/// the payer did not receive the response.
+/// The result of a paid call. The result is written to the payments journal together with the event that completes the call. It is retained for a limited time,
+/// in case the payer did not receive the response.
 /// </summary>
 /// <param name="Caller">The payer: a peer ID, or a payer's address and currency.</param>
 /// <param name="RequestId">The payer's ID for the call or its payment.</param>

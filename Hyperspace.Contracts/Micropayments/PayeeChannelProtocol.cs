@@ -17,8 +17,9 @@ public interface IPayeeChannelMessage
 public static class PayeeChannelCommands
 {
     /// <summary>
-    /// Opens a channel at a payer's request. Validates the identity binding, the channel ID, the terms, and either the escrow deposit or the credit limit.
-    /// Replies with <see cref="PayeeChannelView"/> or a <see cref="Refusal"/>. This command is idempotent for the same terms.
+    /// Opens a channel at a payer's request. Checks that the payer's address belongs to the requesting peer, and that the channel ID and terms are valid. Also
+    /// checks either the escrow deposit or the credit limit. Replies with <see cref="PayeeChannelView"/> or a <see cref="Refusal"/>. This command is idempotent
+    /// for the same terms.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerPeerId">The ID of the payer that requests the channel.</param>
@@ -29,15 +30,16 @@ public static class PayeeChannelCommands
         : IPayeeChannelMessage;
 
     /// <summary>
-    /// Opens a channel from its state in the escrow of a configured chain. The channel must pay this peer's wallet in the chain's token, and must not be
-    /// finalized or have a pending close request. The payer ID is <c>eip155:{chainId}:{0x…}</c>. Replies and idempotency are the same as for
-    /// <see cref="Open"/>.
+    /// Opens a channel that already exists in the escrow contract of a configured chain. The channel must pay this peer's wallet in the token configured for
+    /// that chain. It must not be finalized or have a pending close request. The payer ID is <c>eip155:{chainId}:{0x…}</c>. Replies and idempotency are the
+    /// same as for <see cref="Open"/>.
     /// </summary>
     public sealed record OpenOnChain(ChannelId ChannelId, ulong ChainId, ChannelDomain Domain) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Verifies the voucher for a request and deducts the price, persisting both before the reply. A voucher that does not exceed the accepted amount is
-    /// sufficient if the balance (accepted − spent) covers the price. Replies with <see cref="VoucherAccepted"/> or <see cref="VoucherRefused"/>.
+    /// Verifies the voucher for a request and deducts the price from the balance, which is the accepted amount minus the spent amount. Both changes are
+    /// persisted before the reply. If the balance already covers the price, the voucher does not need to raise the accepted amount. Replies with
+    /// <see cref="VoucherAccepted"/> or <see cref="VoucherRefused"/>.
     /// </summary>
     public sealed record Accept(ChannelId ChannelId, PayerId PayerPeerId, string RequestId, Voucher Voucher, Amount Price, string? Memo = null)
         : IPayeeChannelMessage
@@ -50,22 +52,23 @@ public static class PayeeChannelCommands
     }
 
     /// <summary>
-    /// Verifies a voucher that is not tied to a request, and adds it to the balance. A voucher that does not exceed the accepted amount has no effect but is
-    /// still acknowledged. Replies like <see cref="Accept"/>.
+    /// Verifies a voucher that is not tied to a request, and adds the new funds to the channel's balance. A voucher for no more than the amount already
+    /// accepted is acknowledged but has no effect. The replies are the same as for <see cref="Accept"/>.
     /// </summary>
     public sealed record AddToBalance(ChannelId ChannelId, PayerId PayerId, Voucher Voucher) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Deducts an amount from the balance (accepted − spent) and persists it before the reply. Deliver only after the reply. A retry with the same request ID
-    /// and amount is not charged again. Replies with <see cref="VoucherAccepted"/>, or with a PAYMENT_INSUFFICIENT <see cref="VoucherRefused"/> that contains
-    /// the required cumulative amount.
+    /// Deducts an amount from the balance, which is the accepted amount minus the spent amount. The deduction is persisted before the reply, so wait for the
+    /// reply before serving the request. A retry with the same request ID and amount is not charged again. Replies with <see cref="VoucherAccepted"/>. If the
+    /// balance is too low, replies with a <see cref="VoucherRefused"/> that has the code PAYMENT_INSUFFICIENT and the cumulative amount that the next voucher
+    /// must reach.
     /// </summary>
     public sealed record Spend(ChannelId ChannelId, PayerId PayerId, string RequestId, Amount Amount, string? Memo = null) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Refunds the price of a failed tool call to the balance, and persists the refund before the reply. Refunds are limited to the revenue from the payer's
-    /// served calls plus a small daily allowance, so that a payer cannot get free work by provoking failures. This command is idempotent. Replies with
-    /// <see cref="CallRefunded"/>, or with a <see cref="Refusal"/> if the price is not refunded.
+    /// Refunds the price of a failed tool call to the channel's balance, and persists the refund before the reply. A payer's refunds are limited to what it has
+    /// paid for successful calls, plus a small daily amount. This limit prevents a payer from getting free work by provoking failures. This command is
+    /// idempotent. Replies with <see cref="CallRefunded"/>, or with a <see cref="Refusal"/> if the price is not refunded.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The payer's ID.</param>
@@ -81,7 +84,9 @@ public static class PayeeChannelCommands
         public PaidOutcome? Outcome { get; init; }
     }
 
-    /// <summary>Persists that a request was served, or that its tool failed after payment. Replies with <see cref="PayeeChannelView"/>.</summary>
+    /// <summary>
+    /// Records that a paid request has ended, either because it was served or because its tool failed. Replies with <see cref="PayeeChannelView"/>.
+    /// </summary>
     public sealed record Delivered(ChannelId ChannelId, string RequestId) : IPayeeChannelMessage
     {
         /// <summary>The result of the call, or null if there is no result to store.</summary>
@@ -89,14 +94,16 @@ public static class PayeeChannelCommands
     }
 
     /// <summary>
-    /// Finalizes and persists the payment status of a request. If the request is unpaid, later vouchers for it are rejected, so the payer gets a definitive
-    /// status even while a voucher is in transit. For a stream, metering stops and the cost becomes final. Replies like <see cref="Get"/>.
+    /// Makes the payment status of a request final and persists it. If the request is unpaid, any later voucher for it is rejected. The payer can therefore
+    /// rely on the status even while a voucher is in transit. A streaming request is not charged for any further tokens. The replies are the same as for
+    /// <see cref="Get"/>.
     /// </summary>
     public sealed record Resolve(ChannelId ChannelId, PayerId PayerPeerId, string RequestId) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Increases the deposit. An on-chain channel uses the amount held in the escrow. A credit-backed channel is raised to <paramref name="DepositMicro"/>,
-    /// subject to the credit limit. This command is idempotent. Replies with <see cref="PayeeChannelView"/> or a <see cref="Refusal"/>.
+    /// Increases the channel's deposit. For an on-chain channel, the new deposit is the amount held in the escrow. For a channel backed by credit, the new
+    /// deposit is <paramref name="DepositMicro"/>, subject to the credit limit. This command is idempotent. Replies with <see cref="PayeeChannelView"/> or a
+    /// <see cref="Refusal"/>.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The ID of the payer that requests the top-up.</param>
@@ -105,15 +112,16 @@ public static class PayeeChannelCommands
 
     /// <summary>
     /// Closes the channel and stops accepting vouchers. The payee receives the amount of the final voucher, and the payer receives the rest of the deposit. The
-    /// final voucher must cover the spent and previously settled amounts. This command is idempotent. Replies with <see cref="PayeeChannelView"/> once
-    /// persisted, or with <see cref="VoucherRefused"/>. An on-chain channel stays in <see cref="ChannelPhase.Closing"/> until the escrow pays out.
+    /// final voucher must not be lower than the amount spent or the amount already settled. This command is idempotent. Replies with
+    /// <see cref="PayeeChannelView"/> once the change is persisted, or with <see cref="VoucherRefused"/>. An on-chain channel stays in the
+    /// <see cref="ChannelPhase.Closing"/> phase until the escrow pays out.
     /// </summary>
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The ID of the requester, which is either the channel's payer or this peer.</param>
     /// <param name="FinalVoucher">The final voucher, or null to settle the amount accepted so far. Only this peer may pass null.</param>
     public sealed record Close(ChannelId ChannelId, PayerId PayerId, Voucher? FinalVoucher) : IPayeeChannelMessage
     {
-        /// <summary>The total call refunds according to the payer, in micro-units, or null if the payer did not report a total.</summary>
+        /// <summary>The total that the payer says was refunded for failed calls, in micro-units, or null if the payer did not report a total.</summary>
         public ulong? CallRefundsMicro { get; init; }
     }
 
@@ -173,8 +181,8 @@ public enum ChannelPhase
 public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent, bool IsDuplicate, bool WasDelivered) : IVoucherReply
 {
     /// <summary>
-    /// Whether the request was paid before the channel last recovered from its journal. If such a request is not currently running, it may have been served
-    /// before a crash and must not be served again.
+    /// Whether the request was paid before the channel's actor last restarted. Such a request may have been served before a crash. If it is not currently
+    /// running, it must not be served again.
     /// </summary>
     public bool WasPaidBeforeRecovery { get; init; }
 }
@@ -234,7 +242,7 @@ public sealed record PayeeChannelView(
     /// <summary>Whether the queried request's tool is still running, and can therefore still fail.</summary>
     public bool RequestRunning { get; init; }
 
-    /// <summary>Whether this peer's process exited during the queried request's tool run, before the outcome was reported.</summary>
+    /// <summary>Whether this peer's process exited while the tool was running for the queried request, so that the outcome was never reported.</summary>
     public bool RequestLost { get; init; }
 }
 
@@ -247,8 +255,10 @@ public sealed record PayeeChannelView(
 /// <param name="Phase">The lifecycle phase of the channel.</param>
 public sealed record HighestVoucher(ChannelId ChannelId, ChannelTerms Terms, Voucher? Voucher, ulong SettledMicro, bool OnChain, ChannelPhase Phase);
 
-/// <summary>A payee channel's reply to a command that changes it: a <see cref="PayeeChannelView"/> or an <see cref="IVoucherReply"/>.</summary>
+/// <summary>
+/// The reply to a command that changes the payee's side of a channel. It is either a <see cref="PayeeChannelView"/> or an <see cref="IVoucherReply"/>.
+/// </summary>
 public interface IPayeeChannelReply;
 
-/// <summary>A payee channel's decision on a payment: <see cref="VoucherAccepted"/> or <see cref="VoucherRefused"/>.</summary>
+/// <summary>A reply that tells whether the payee accepted a payment: <see cref="VoucherAccepted"/> or <see cref="VoucherRefused"/>.</summary>
 public interface IVoucherReply : IPayeeChannelReply;

@@ -3,25 +3,30 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Contracts.Reputation;
 
-/// <summary>The agreement between another author's outcomes and this peer's local outcomes.</summary>
+/// <summary>Counts how often the outcomes that another peer (the author) published agree with the outcomes that this peer observed itself.</summary>
 /// <param name="PeerId">The author's peer ID.</param>
 /// <param name="Agreed">The number of local outcomes that the author's data predicts correctly.</param>
 /// <param name="Disagreed">The number of local outcomes that the author's data predicts incorrectly.</param>
 public sealed record Replay(string PeerId, double Agreed, double Disagreed);
 
-/// <summary>The names of the sources that measure agreement with other authors.</summary>
+/// <summary>The names of the comparisons, called sources, that measure how reliable other peers' published outcomes are.</summary>
 public static class ReplaySources
 {
-    /// <summary>Compares each author's experience with that of all other authors. This source counts while this peer has few local outcomes.</summary>
+    /// <summary>
+    /// The name of the check that compares the outcomes that a peer published with those of all other peers. The result is used while this peer has observed
+    /// few outcomes itself.
+    /// </summary>
     public const string Consensus = "consensus";
 
     /// <summary>
-    /// Compares each author's recent records with local outcomes. This source can only lower weights, so that an author who starts lying is detected quickly.
+    /// The name of the check that compares another peer's recently published outcomes with those that this peer observed. It quickly detects a peer that starts
+    /// lying. The result can lower the trust in a peer but never raise it.
     /// </summary>
     public const string Recent = "recent";
 
     /// <summary>
-    /// Compares each author's current matrix totals with the latest local outcomes. An author who copied the local outcomes also appears to agree.
+    /// The name of the check that compares the outcome totals that another peer currently publishes with the latest outcomes that this peer observed. A peer
+    /// that merely copied this peer's outcomes also passes the check.
     /// </summary>
     public const string Matrix = "matrix";
 
@@ -29,8 +34,8 @@ public static class ReplaySources
     private const string PredictionsPrefix = "foretold:";
 
     /// <summary>
-    /// Returns the source that compares the runs of a task type with local outcomes. The matrix source uses the same outcomes, so the two sources are not added
-    /// together.
+    /// Returns the name of the check that compares another peer's runs of a task type with the outcomes that this peer observed. The check of published outcome
+    /// totals covers the same outcomes, so the counts of the two checks are not added together.
     /// </summary>
     public static string TaskType(string taskType) => TaskTypePrefix + taskType;
 
@@ -38,8 +43,8 @@ public static class ReplaySources
     public static bool IsTaskType(string source) => source.StartsWith(TaskTypePrefix, StringComparison.Ordinal);
 
     /// <summary>
-    /// Returns the source that compares each local outcome with the totals (<see cref="Matrix"/>) or runs (<see cref="TaskType"/>) that authors published
-    /// before it. The counts accumulate with each outcome.
+    /// Returns the name of the check that measures how well another peer's data predicts the outcomes that this peer observes later. The data is either outcome
+    /// totals (<see cref="Matrix"/>) or runs (<see cref="TaskType"/>). Each new outcome adds to the counts.
     /// </summary>
     public static string Predictions(string source) => PredictionsPrefix + source;
 
@@ -50,18 +55,24 @@ public static class ReplaySources
 /// <summary>Commands for the actor that tracks peer reputation.</summary>
 public static class ReputationCommands
 {
-    /// <summary>Reports how well other authors agree with local outcomes, replacing the source's previous report. No reply is sent.</summary>
+    /// <summary>
+    /// Reports how well other peers' published outcomes agree with those that this peer observed. The report replaces the previous report from the same source.
+    /// No reply is sent.
+    /// </summary>
     /// <param name="Source">A source name from <see cref="ReplaySources"/>.</param>
     /// <param name="Replays">The absolute counts, with one entry per author.</param>
     public sealed record Replayed(string Source, IReadOnlyList<Replay> Replays);
 
-    /// <summary>Reports how well other authors' earlier records predicted new local outcomes. No reply is sent.</summary>
+    /// <summary>
+    /// Reports how well the data that other peers published earlier predicted the outcomes that this peer has just observed. No reply is sent.
+    /// </summary>
     /// <param name="Source">The source name: <see cref="ReplaySources.Matrix"/> or a result of <see cref="ReplaySources.TaskType"/>.</param>
     /// <param name="Added">The counts to add, with one entry per author.</param>
     public sealed record Predicted(string Source, IReadOnlyList<Replay> Added);
 
     /// <summary>
-    /// Reports that this peer's call to a provider has ended. For a paid call with a receipt, a rating is occasionally gossiped. No reply is sent.
+    /// Reports that this peer's call to a provider has ended. If the call was paid and has a receipt, this peer occasionally gossips a rating of the provider.
+    /// No reply is sent.
     /// </summary>
     /// <param name="PeerId">The provider's peer ID.</param>
     /// <param name="Ok">Whether the provider returned a result.</param>
@@ -70,8 +81,9 @@ public static class ReputationCommands
     public sealed record CallCompleted(string PeerId, bool Ok, PaidCall? Paid = null, SessionId? SessionId = null);
 
     /// <summary>
-    /// Records the agent's rating of a peer, of the peers paid in a session, or of the payee of a request. Set exactly one of the three IDs. The rating has
-    /// full weight locally, and is also gossiped if a receipt exists. Replies with <see cref="PeersRated"/> or a <see cref="Refusal"/>.
+    /// Records a rating from the agent. The rating applies to one peer, to all peers paid in a session, or to the payee of a request. Set exactly one of the
+    /// three IDs. This peer always counts the rating in full, but gossips it only if it has a receipt from the rated peer. Replies with
+    /// <see cref="PeersRated"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="PeerId">The ID of the peer to rate.</param>
     /// <param name="SessionId">The session whose payees to rate.</param>
@@ -86,7 +98,10 @@ public static class ReputationCommands
     public sealed record GetReputations(IReadOnlyList<string> PeerIds);
 }
 
-/// <summary>The payer's local record of a payment. This record prevents the payee from making the payment appear smaller or older.</summary>
+/// <summary>
+/// The payer's own record of a paid call. Because the payer keeps the cost and time itself, the payee cannot use its receipt to make the payment appear smaller
+/// or older.
+/// </summary>
 /// <param name="Cost">The amount paid.</param>
 /// <param name="StartedAt">The time at which the call started.</param>
 /// <param name="Receipt">The provider's signed envelope that contains a <c>ServiceReceipt</c>, or null if no receipt was received.</param>

@@ -42,35 +42,39 @@ public sealed record TrajectoryView(
     DateTimeOffset RecordedAt
 )
 {
-    /// <summary>The trajectory ID of the failed run that this run repairs, or null if this run is not a repair.</summary>
+    /// <summary>The ID of the failed run that this run tries to correct, or null if this run does not correct another run.</summary>
     public string? Repairs { get; init; }
 
-    /// <summary>The number of attempts that the author had made at this goal, including this run, or 0 if attempts were not counted.</summary>
+    /// <summary>The number of times that the run's author had attempted the same input, including this run, or 0 if attempts were not counted.</summary>
     public int Tries { get; init; }
 
-    /// <summary>The number of the author's attempts at this goal that succeeded.</summary>
+    /// <summary>The number of times that the run's author had succeeded with the same input.</summary>
     public int Successes { get; init; }
 
-    /// <summary>The size of the complete run in bytes if the author's record is truncated, or 0 if the record is complete.</summary>
+    /// <summary>The size of the complete run in bytes if its author published a truncated version, or 0 if the run was published in full.</summary>
     public long BodyBytes { get; init; }
 }
 
-/// <summary>Commands for trajectories and playbooks.</summary>
+/// <summary>Commands for recorded runs (trajectories) and playbooks.</summary>
 public static class TrajectoryCommands
 {
     /// <summary>
-    /// Signs, persists and gossips a run, and follows its task type. Replies with <see cref="TrajectoryRecorded"/> or a <see cref="Refusal"/>.
+    /// Signs, persists and gossips a run, and subscribes this peer to the run's task type. Replies with <see cref="TrajectoryRecorded"/> or a
+    /// <see cref="Refusal"/>.
     /// </summary>
     public sealed record Record(string TaskType, string? Input, IReadOnlyList<TrajectoryStepView> Steps, string? Output, double Reward, string? SessionId)
         : ITaskTypeMessage
     {
         /// <summary>
-        /// The trajectory ID of a failed run with the same goal that this run repairs. A repair is tracked separately and never counts as an independent
-        /// success.
+        /// The ID of a failed run with the same input that this run tries to correct. Such a correction is tracked separately and never counts as an
+        /// independent success.
         /// </summary>
         public string? Repairs { get; init; }
 
-        /// <summary>The ID of the context that was provided for the run. The items in that context are credited with the run's outcome once.</summary>
+        /// <summary>
+        /// The ID of the learning context (playbook entries and example runs) that the agent was given for this run. The run's outcome counts once for or
+        /// against each item in that context.
+        /// </summary>
         public string? ContextId { get; init; }
     }
 
@@ -83,12 +87,12 @@ public static class TrajectoryCommands
         public string TaskType => Run.TaskType;
     }
 
-    /// <summary>Gets the recommended goals to practice next. Replies with <see cref="CurriculumView"/>.</summary>
+    /// <summary>Gets the task inputs (goals) that the agent should practice next. Replies with <see cref="CurriculumView"/>.</summary>
     public sealed record Curriculum(string TaskType, int Limit) : ITaskTypeMessage;
 
     /// <summary>
-    /// Follows a task type and requests its records from connected peers. The subscription persists across restarts. Replies with
-    /// <see cref="TaskTypeFollowed"/> or a <see cref="Refusal"/>.
+    /// Subscribes this peer to a task type and requests the existing data for that type from connected peers. The subscription persists across restarts.
+    /// Replies with <see cref="TaskTypeFollowed"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Follow(string TaskType) : ITaskTypeMessage;
 
@@ -112,7 +116,8 @@ public static class TrajectoryCommands
     public sealed record GetPlaybook(string TaskType) : ITaskTypeMessage;
 
     /// <summary>
-    /// Gets the bullets and exemplars for the next run, and follows the task type. Replies with <see cref="LearningContext"/> or a <see cref="Refusal"/>.
+    /// Gets the playbook entries and example runs that an agent should see before its next run. Also subscribes this peer to the task type. Replies with
+    /// <see cref="LearningContext"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record GetContext(string TaskType, string? Input, int Limit) : ITaskTypeMessage
     {
@@ -120,8 +125,8 @@ public static class TrajectoryCommands
         public int? TokenBudget { get; init; }
 
         /// <summary>
-        /// The ID of the session that the run will be recorded with. A run recorded with this session credits the context, just like a run recorded with the
-        /// context ID.
+        /// The ID of the session in which the agent will do the run. When a run is recorded with this session ID, its outcome counts for or against the items
+        /// in the returned context. Passing the context ID has the same effect.
         /// </summary>
         public string? SessionId { get; init; }
     }
@@ -143,7 +148,7 @@ public sealed record Replacement(string Field, string Kind, int Count);
 /// <param name="BodyByHash">Whether the run's text is omitted from the gossiped record and fetched separately by hash.</param>
 public sealed record TrajectoryPreview(TrajectoryView Run, IReadOnlyList<Replacement> Replacements, int Bytes, bool BodyByHash);
 
-/// <summary>A goal that is recommended for practice.</summary>
+/// <summary>A task input (goal) that the agent should practice.</summary>
 /// <param name="Goal">The hash that identifies the goal. Runs with the same input have the same hash.</param>
 /// <param name="Input">The input of one of the goal's runs.</param>
 /// <param name="SuccessRate">The success rate among the runs that this peer trusts, from 0.3 to 0.8.</param>
@@ -153,16 +158,16 @@ public sealed record TrajectoryPreview(TrajectoryView Run, IReadOnlyList<Replace
 public sealed record CurriculumGoal(string Goal, string Input, double SuccessRate, long Attempts, double Value, string Why)
 {
     /// <summary>
-    /// The ID of the goal's newest failed run that has no successful repair, or null if there is no such run. Use this ID as
+    /// The ID of the newest failed run for this goal that no later run has corrected, or null if there is none. To record a correction, pass this ID in
     /// <see cref="TrajectoryCommands.Record.Repairs"/>.
     /// </summary>
     public string? FailedTrajectoryId { get; init; }
 }
 
-/// <summary>The recommended goals to practice next, most valuable first.</summary>
+/// <summary>The task inputs (goals) that the agent should practice next, most valuable first.</summary>
 public sealed record CurriculumView(string TaskType, IReadOnlyList<CurriculumGoal> Goals);
 
-/// <summary>Confirms that this peer follows a task type.</summary>
+/// <summary>Confirms that this peer is subscribed to a task type.</summary>
 public sealed record TaskTypeFollowed(string TaskType);
 
 /// <summary>The runs that match a query.</summary>
@@ -186,22 +191,22 @@ public sealed record TrajectoryFound(TrajectoryView Run, bool Full);
 /// <param name="Authors">The number of trusted peers whose runs or reflections produced the bullet, or 0 if only strangers did.</param>
 public sealed record BulletView(string Id, string Section, string Text, ulong Helpful, ulong Harmful, double Score, IReadOnlyList<string> Sources, int Authors)
 {
-    /// <summary>The time at which the oldest retained evidence for the bullet was signed, by its author's clock.</summary>
+    /// <summary>The time at which the oldest stored evidence for this playbook entry was signed, according to the signer's clock.</summary>
     public DateTimeOffset? LearntAt { get; init; }
 }
 
-/// <summary>The bullets that a reflection added or reinforced.</summary>
+/// <summary>The playbook entries that were added or reinforced by the insights from a run.</summary>
 public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets);
 
-/// <summary>The playbook of a task type, with the best bullets first.</summary>
+/// <summary>The playbook of a task type, with the best entries first.</summary>
 public sealed record PlaybookView(string TaskType, IReadOnlyList<BulletView> Bullets);
 
-/// <summary>The bullets and exemplars for the next run.</summary>
+/// <summary>The playbook entries and example runs that an agent should see before its next run.</summary>
 public sealed record LearningContext(string TaskType, IReadOnlyList<BulletView> Bullets, IReadOnlyList<TrajectoryView> Exemplars)
 {
     /// <summary>The context ID to pass when the run is recorded.</summary>
     public string ContextId { get; init; } = "";
 
-    /// <summary>The size of the bullets and exemplars, in tokens (o200k encoding).</summary>
+    /// <summary>The size of the playbook entries and example runs, in tokens (o200k encoding).</summary>
     public int Tokens { get; init; }
 }

@@ -10,7 +10,7 @@ public interface ISessionMessage
     SessionId SessionId { get; }
 }
 
-/// <summary>Commands for a session. Each command receives <see cref="SessionView"/>, another documented reply, or a <see cref="Refusal"/>.</summary>
+/// <summary>Commands for a session. The reply is a <see cref="SessionView"/> or a <see cref="Refusal"/>, unless the command documents another reply.</summary>
 public static class SessionCommands
 {
     /// <summary>Starts a session. This command is idempotent for the same ID and parameters. Replies with <see cref="SessionView"/>.</summary>
@@ -21,8 +21,8 @@ public static class SessionCommands
     public sealed record Begin(SessionId SessionId, string? AgentId, Amount Max, string? Context) : ISessionMessage;
 
     /// <summary>
-    /// Reserves budget for an operation (phase one). Replies with <see cref="Reserved"/> or a refusal (BUDGET_EXCEEDED, SESSION_ENDED or SESSION_NOT_FOUND).
-    /// This command is idempotent for the same reservation ID and amount.
+    /// Reserves part of the budget before an operation runs. The reservation is later committed or released. Replies with <see cref="Reserved"/> or a refusal
+    /// (BUDGET_EXCEEDED, SESSION_ENDED or SESSION_NOT_FOUND). This command is idempotent for the same reservation ID and amount.
     /// </summary>
     /// <param name="SessionId">The session ID.</param>
     /// <param name="ReservationId">The reservation ID, which is also the request ID of the payment.</param>
@@ -51,14 +51,14 @@ public static class SessionCommands
     public sealed record LookUpIdempotencyKey(SessionId SessionId, string IdempotencyKey, string Operation, string InputHash) : ISessionMessage;
 
     /// <summary>
-    /// Commits a reservation (phase two) and charges <paramref name="Cost"/>, which cannot exceed the reserved amount. This command is idempotent. Replies with
-    /// a <see cref="SessionView"/> that contains the step if it was newly added.
+    /// Completes a reservation by charging <paramref name="Cost"/>, which cannot exceed the reserved amount. This command is idempotent. Replies with a
+    /// <see cref="SessionView"/>, which includes the operation's trace step only if this command added the step.
     /// </summary>
     public sealed record Commit(SessionId SessionId, string ReservationId, Amount Cost, TraceStep Step) : ISessionMessage
     {
         /// <summary>
-        /// Whether the payee may still refund the cost, because the operation's outcome is unknown. If true, the session polls the reservation's payer channel
-        /// until the outcome is known, and returns any refund to the budget.
+        /// Whether the payee may still refund the cost, because the operation's outcome is unknown. If true, the session polls the channel that made the
+        /// payment until the outcome is known. Any refund is returned to the budget.
         /// </summary>
         public bool MayBeRefunded { get; init; }
 
@@ -68,7 +68,7 @@ public static class SessionCommands
         public KeptAnswer? Result { get; init; }
     }
 
-    /// <summary>Releases a reservation without charging it (phase two). This command is idempotent. Replies with <see cref="SessionView"/>.</summary>
+    /// <summary>Releases a reservation and returns its amount to the budget. This command is idempotent. Replies with <see cref="SessionView"/>.</summary>
     public sealed record Release(SessionId SessionId, string ReservationId, TraceStep Step) : ISessionMessage
     {
         /// <summary>Whether the operation may have been executed. If true, its idempotency key stays in use. If false, the key can be reused.</summary>
@@ -76,20 +76,22 @@ public static class SessionCommands
     }
 
     /// <summary>
-    /// Completes a reservation whose payment outcome is unknown (phase two). The session polls the reservation's payer channel until the outcome is known, then
-    /// commits or releases the reservation. Replies immediately with <see cref="SessionView"/>.
+    /// Tells the session to find out whether a reserved amount was paid. The session polls the payment channel until the answer is known, then commits or
+    /// releases the reservation. Replies immediately with <see cref="SessionView"/>.
     /// </summary>
     public sealed record Resolve(SessionId SessionId, string ReservationId) : ISessionMessage;
 
     /// <summary>
-    /// Notifies a session that the payer channel received a refund. A session that is waiting for the refund queries the channel immediately instead of at its
-    /// next poll. Has no effect until the caller has committed or released the reservation. The sender does not wait for a reply.
+    /// Notifies a session that one of this peer's outgoing channels received a refund. If the session is waiting for that refund, it queries the channel
+    /// immediately instead of at its next poll. The command has no effect until the caller has committed or released the reservation. The sender does not wait
+    /// for a reply.
     /// </summary>
     public sealed record CheckRefund(SessionId SessionId, string ReservationId) : ISessionMessage;
 
     /// <summary>
-    /// Stores the recovered result of a completed operation for <see cref="LookUpIdempotencyKey"/>, and replaces the operation's trace step except for its
-    /// cost. Has no effect if the result is already known. Replies with <see cref="SessionView"/>.
+    /// Stores the result of a completed operation after that result was lost and then recovered. <see cref="LookUpIdempotencyKey"/> then returns the result.
+    /// The operation's trace step is replaced, but its cost stays the same. Has no effect if the result is already known. Replies with
+    /// <see cref="SessionView"/>.
     /// </summary>
     public sealed record RestoreResult(SessionId SessionId, string IdempotencyKey, TraceStep Step, KeptAnswer Result) : ISessionMessage;
 
@@ -99,8 +101,8 @@ public static class SessionCommands
     public sealed record Check(SessionId SessionId, string Operation, Amount EstimatedCost) : ISessionMessage;
 
     /// <summary>
-    /// Ends the session. Open reservations can still be committed or released. This command is idempotent, and the first result is retained. Replies with
-    /// <see cref="SessionView"/>.
+    /// Ends the session. Open reservations can still be committed or released. Repeating this command has no effect, and the session keeps the result from the
+    /// first command. Replies with <see cref="SessionView"/>.
     /// </summary>
     public sealed record End(SessionId SessionId, string? Result) : ISessionMessage;
 
@@ -122,7 +124,7 @@ public sealed record Reserved(SessionId SessionId, string ReservationId, Amount 
 /// </param>
 public sealed record IdempotencyLookupResult(SessionId SessionId, string? ReservationId, Amount Amount, Amount Cost, string? ChannelKey, KeptAnswer? Result);
 
-/// <summary>The guard's decision on whether a session allows an operation.</summary>
+/// <summary>A reply that tells whether a session allows an operation.</summary>
 /// <param name="Allowed">Whether the operation may proceed.</param>
 /// <param name="Code">A stable error code, if the operation is rejected.</param>
 /// <param name="Reason">The error message, if the operation is rejected.</param>

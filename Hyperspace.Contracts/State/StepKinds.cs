@@ -6,10 +6,10 @@ public static class StepKinds
     /// <summary>A tool call.</summary>
     public const string Tool = "tool";
 
-    /// <summary>A tool call that read local files. Other peers can see that the call was made, but not its input or output.</summary>
+    /// <summary>A tool call that read local files. Other peers can see that the call was made, but cannot see its input or output.</summary>
     public const string Private = "private-tool";
 
-    /// <summary>A direct payment to a peer that is not tied to a call.</summary>
+    /// <summary>A direct payment to a peer, made independently of any tool call.</summary>
     public const string Payment = "payment";
 
     /// <summary>A task, including the cost of all its subtasks.</summary>

@@ -54,7 +54,7 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>Whether to record the run as a trajectory that other peers can learn from. Requires a task type.</summary>
     public bool IsShared { get; init; } = true;
 
-    /// <summary>The position of the task in its tree of parent tasks.</summary>
+    /// <summary>The task's ancestors and the limits that it inherits from them.</summary>
     public TaskLineage Lineage { get; init; } = TaskLineage.None;
 
     /// <summary>The task's W3C Trace Context traceparent, or null if the task is not traced.</summary>
@@ -74,7 +74,7 @@ public sealed record TaskLineage(IReadOnlyList<string> Path, int MaxTasks, bool 
     public static TaskLineage None { get; } = new([], MaxTreeTasks);
 }
 
-/// <summary>Commands for tasks. Each command receives <see cref="TaskView"/>, another documented reply, or a <see cref="Refusal"/>.</summary>
+/// <summary>Commands for tasks. The reply is a <see cref="TaskView"/> or a <see cref="Refusal"/>, unless the command documents another reply.</summary>
 public static class TaskCommands
 {
     /// <summary>Starts a task. Replies once the task is persisted and its budget is reserved. This command is idempotent for the same ID and request.</summary>
@@ -92,7 +92,7 @@ public static class TaskCommands
     /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
     public sealed record Cancel(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>Determines the outcome of the budget reservation that a session made for a task. Replies with <see cref="PaymentStatus"/>.</summary>
+    /// <summary>Asks a task what happened to the budget that a session reserved for it. Replies with <see cref="PaymentStatus"/>.</summary>
     public sealed record Resolve(TaskId TaskId, string ReservationId) : ITaskMessage;
 
     /// <summary>Lists this peer's tasks, newest first. Replies with <see cref="TaskList"/>.</summary>
@@ -107,7 +107,10 @@ public static class TaskCommands
     /// <param name="Input">The task's input as JSON text.</param>
     public sealed record Plan(string Input);
 
-    /// <summary>The channel key prefix of session reservations that are spent by a task.</summary>
+    /// <summary>
+    /// The prefix that marks a session's budget reservation as belonging to a task. The reservation stores this prefix and the task ID in place of a payment
+    /// channel's key.
+    /// </summary>
     public const string ChannelPrefix = "task:";
 }
 

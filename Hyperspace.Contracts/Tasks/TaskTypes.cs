@@ -1,6 +1,6 @@
 namespace Hyperspace.Contracts.Tasks;
 
-/// <summary>Validates task type names. A task type is used as an entity ID, in a topic name and, with a prefix, as a tool name.</summary>
+/// <summary>Validates task type names. The names are restricted because they are used in entity IDs, gossip topic names and tool names.</summary>
 public static class TaskTypes
 {
     /// <summary>The maximum length of a task type, in characters.</summary>

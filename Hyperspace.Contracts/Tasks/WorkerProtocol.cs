@@ -24,7 +24,7 @@ public static class WorkerCommands
     /// <summary>Checks whether a worker for a task type is available. Replies with <see cref="WorkerAvailable"/> or a <see cref="Refusal"/>.</summary>
     public sealed record CheckAvailability(string TaskType);
 
-    /// <summary>Assigns a task to a worker. Replies with <see cref="TaskDone"/> when the task ends, with no time limit.</summary>
+    /// <summary>Assigns a task to a worker. Replies with <see cref="TaskDone"/> when the task ends, however long that takes.</summary>
     /// <param name="Peer">The caller's peer ID, as authenticated by its connection.</param>
     /// <param name="WorkId">The caller's ID for the task. Commands with the same ID refer to the same task.</param>
     /// <param name="TaskType">The task type, which selects the worker.</param>
@@ -57,7 +57,7 @@ public sealed record WorkerRegistered(ToolId ToolId);
 /// <summary>Confirms that a worker for the task type is available.</summary>
 public sealed record WorkerAvailable(string TaskType);
 
-/// <summary>A task assigned to a worker agent.</summary>
+/// <summary>A message that tells a worker agent to run a task.</summary>
 /// <param name="WorkId">The ID that the agent uses to report progress and results.</param>
 /// <param name="TaskType">The task type.</param>
 /// <param name="Message">The natural-language description of the task.</param>

@@ -6,6 +6,6 @@ public static class WorkerTags
     /// <summary>The tag that every worker has.</summary>
     public const string Agent = "agent";
 
-    /// <summary>The prefix that, followed by a task type, tags the workers for that type.</summary>
+    /// <summary>The prefix of the tag that names a worker's task type. The task type follows the prefix.</summary>
     public const string TypePrefix = "task.";
 }

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Contracts.Tools;
 
-/// <summary>The description of a tool that peers exchange.</summary>
+/// <summary>A tool's description, in the form in which peers exchange it.</summary>
 /// <param name="Name">The tool name, unique at its provider: 1 to 128 characters from <c>A–Z a–z 0–9 _ . -</c>.</param>
 /// <param name="Description">A description of the tool, written for agents.</param>
 /// <param name="Capabilities">The lowercase tags of the tool. The tags and the name are the tool's DHT keys.</param>
@@ -26,8 +26,8 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
     public bool Streams => PerTokens > 0;
 
     /// <summary>
-    /// Returns the total cost of the first <paramref name="tokens"/> tokens of a stream. Only the total is rounded up to a micro-unit, so neither party gains
-    /// from how the stream is batched. To price additional tokens, subtract two totals.
+    /// Returns the total cost of the first <paramref name="tokens"/> tokens of a stream. Only the total is rounded up to a whole micro-unit, so the cost does
+    /// not depend on how the tokens are split into batches. To get the cost of one batch, subtract the total before it from the total after it.
     /// </summary>
     /// <exception cref="OverflowException">The cost exceeds the maximum amount.</exception>
     public Amount GetCost(long tokens)
@@ -73,7 +73,7 @@ public static class ToolCommands
     /// </summary>
     public sealed record Register(ToolDefinition Definition, ToolProvider Provider)
     {
-        /// <summary>Whether the caller omitted the price. If true, the command is rejected when it would make a paid tool free.</summary>
+        /// <summary>Whether the caller omitted the price. If true, the command cannot replace a paid tool, because that would make the tool free.</summary>
         public bool IsPriceOmitted { get; init; }
     }
 
@@ -148,8 +148,8 @@ public static class ToolCommands
     public sealed record SetPrice(string Name, ulong MicroUnits, Currency? Currency);
 
     /// <summary>
-    /// Persists and publishes the description of a skill or agent of this peer, replacing any description with the same type and name. Replies with a
-    /// <see cref="ToolRegistered"/> whose ID is <c>{peerId}/{type}/{name}</c>, or with a <see cref="Refusal"/>.
+    /// Persists and publishes a description of one of this peer's skills or agents. Any earlier description with the same type and name is replaced. Replies
+    /// with a <see cref="ToolRegistered"/> whose ID is <c>{peerId}/{type}/{name}</c>, or with a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Type">The capability type: "skill" or "agent".</param>
     /// <param name="Name">The capability name, which follows the same rules as a tool name.</param>
@@ -169,8 +169,8 @@ public static class ToolCommands
     public sealed record List;
 
     /// <summary>
-    /// Searches the registry, the DHT and gossip in that order, each with a time limit. The results are merged, filtered and ranked. Replies with
-    /// <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
+    /// Searches for tools in this peer's registry, then in the DHT, and then through gossip. Each stage has a time limit. The results are merged, filtered and
+    /// ranked. Replies with <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Query">A natural-language description of the task, or a tool name.</param>
     /// <param name="Capabilities">The tags to match. A tool must have at least one of the tags.</param>
@@ -194,16 +194,19 @@ public static class ToolCommands
     /// </summary>
     public sealed record Invoke(ToolId ToolId, string Params, SessionId SessionId, TimeSpan Timeout)
     {
-        /// <summary>The maximum price to pay, or null to use the price that <see cref="Discover"/> last quoted or that this peer last paid.</summary>
+        /// <summary>
+        /// The maximum price to pay. If null, the limit is the price that <see cref="Discover"/> last reported for the tool, or the price that this peer last
+        /// paid for it.
+        /// </summary>
         public ToolPrice? MaxPrice { get; init; }
 
         /// <summary>
-        /// The idempotency key, unique within the session. A retry with the same key returns the same result without running or paying again. If null, every
-        /// command is a new call.
+        /// The idempotency key, unique within the session. A retry with the same key returns the same result, and the tool is not run or paid for again. If
+        /// null, every command is a new call.
         /// </summary>
         public string? IdempotencyKey { get; init; }
 
-        /// <summary>The folder that local tools may read during this call, or null to use the peer's open folders.</summary>
+        /// <summary>The folder that local tools may read during this call, or null to use the folders that are configured for the peer.</summary>
         public string? Folder { get; init; }
 
         /// <summary>The call's W3C Trace Context traceparent, or null if the call is not traced.</summary>
@@ -211,9 +214,9 @@ public static class ToolCommands
     }
 
     /// <summary>
-    /// Calls a local or remote streaming tool, paying per token from the session's budget. The sender receives <see cref="StreamedTokens"/> batches, and must
-    /// reply to each with <see cref="TokensAcknowledged"/> to receive the next. The final message is an <see cref="InvocationResult"/> without content, or a
-    /// <see cref="Refusal"/>.
+    /// Calls a local or remote streaming tool, paying per token from the session's budget. The sender receives the tokens in <see cref="StreamedTokens"/>
+    /// batches. It must reply to each batch with <see cref="TokensAcknowledged"/> before the next batch is sent. The final message is an
+    /// <see cref="InvocationResult"/> without content, or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="ToolId">The tool ID.</param>
     /// <param name="Params">The tool's parameters, as the text of a JSON object.</param>
@@ -267,7 +270,7 @@ public sealed record McpServerRegistered(IReadOnlyList<string> ToolIds, IReadOnl
     /// <summary>The IDs of previously offered tools that were withdrawn because this registration did not list them.</summary>
     public IReadOnlyList<string> Withdrawn { get; init; } = [];
 
-    /// <summary>The names of the server's available tools if the command listed no tools, or null otherwise.</summary>
+    /// <summary>The names of all tools that the server provides. Set only if the registration did not select any tools, and null otherwise.</summary>
     public IReadOnlyList<string>? Available { get; init; }
 }
 
@@ -280,7 +283,7 @@ public sealed record ToolList(IReadOnlyList<DiscoveredTool> Tools);
 /// <param name="Reason">The reason that no tools matched and a suggestion for changing the search, or null if tools were found.</param>
 public sealed record DiscoveryResult(IReadOnlyList<DiscoveredTool> Tools, IReadOnlyList<DiscoveryTier> Tiers, string? Reason);
 
-/// <summary>The statistics for one tier of a tool search.</summary>
+/// <summary>The statistics for one stage of a tool search: the registry, the DHT or gossip.</summary>
 /// <param name="Name">The tier name: "registry", "dht" or "gossip".</param>
 /// <param name="Found">The number of tools that this tier found and earlier tiers did not, before filtering.</param>
 /// <param name="Duration">The time spent searching the tier.</param>
@@ -308,7 +311,7 @@ public sealed record InvocationResult(bool Ok, string Content, string? Structure
     /// <summary>The amount refunded because the tool failed. This amount is excluded from <see cref="Cost"/>.</summary>
     public Amount Refunded { get; init; }
 
-    /// <summary>The session, with the step that this call added to its trace, or null for a retry of an earlier call.</summary>
+    /// <summary>The session after the call, including the trace step that the call added. Null if the call was a retry of an earlier call.</summary>
     public SessionView? Session { get; init; }
 }
 

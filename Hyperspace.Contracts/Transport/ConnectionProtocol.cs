@@ -13,8 +13,8 @@ public static class ConnectionCommands
     public sealed record List;
 
     /// <summary>
-    /// Subscribes the sender to <see cref="PeerUp"/>, <see cref="PeerChanged"/> and <see cref="PeerDown"/> events until it stops or unsubscribes. Replies with
-    /// <see cref="ConnectionsSubscribed"/>, and sends that message again whenever events may have been missed.
+    /// Subscribes the sender to <see cref="PeerUp"/>, <see cref="PeerChanged"/> and <see cref="PeerDown"/> events until the sender stops or unsubscribes.
+    /// Replies with <see cref="ConnectionsSubscribed"/>. That reply is sent again whenever the subscriber may have missed events.
     /// </summary>
     public sealed record Subscribe;
 
@@ -38,7 +38,10 @@ public sealed record Closed(string PeerId);
 /// <summary>The currently connected peers.</summary>
 public sealed record Connections(IReadOnlyList<ConnectedPeer> Peers);
 
-/// <summary>Confirms a subscription to connection events. The list of connected peers supersedes all earlier events.</summary>
+/// <summary>
+/// Confirms a subscription to connection events and lists the connected peers. The subscriber should use this list in place of what it learned from earlier
+/// events.
+/// </summary>
 public sealed record ConnectionsSubscribed(IReadOnlyList<ConnectedPeer> Peers);
 
 /// <summary>Reports that a peer connected and completed the identify exchange.</summary>

@@ -28,10 +28,10 @@ public sealed record DhtPeer(string PeerId, IReadOnlyList<string> Addresses);
 /// <summary>The providers of a key.</summary>
 public sealed record DhtProviders(IReadOnlyList<DhtPeer> Peers);
 
-/// <summary>The number of other peers that accepted a provider announcement.</summary>
+/// <summary>A reply that reports how many other peers accepted a provider announcement.</summary>
 public sealed record DhtProvided(int Peers);
 
-/// <summary>The number of other peers that accepted a record.</summary>
+/// <summary>A reply that reports how many other peers accepted a record.</summary>
 public sealed record DhtStored(int Peers);
 
 /// <summary>The best value found for a key. The value is null if no record was found.</summary>

@@ -39,7 +39,7 @@ public sealed record GossipReceived(string Topic, string From, byte[] Data)
 }
 
 /// <summary>
-/// A batch of messages for one topic, received by gossip or fetched from a connected peer after being missed. The receiver replies with <c>Done</c> after
-/// merging them.
+/// A batch of messages for one topic. The messages either arrived by gossip, or were missed and later fetched from a connected peer. The receiver replies with
+/// <c>Done</c> after it has merged the messages into its state.
 /// </summary>
 public sealed record GossipBatch(IReadOnlyList<GossipReceived> Messages);

@@ -28,7 +28,7 @@ internal sealed class ApiClient : IDisposable
     /// <summary>The API's address and bearer token, for opening other connections such as WebSockets.</summary>
     public (Uri Url, string Token) Address => (_http.BaseAddress!, _http.DefaultRequestHeaders.Authorization!.Parameter!);
 
-    /// <summary>Creates a client for the peer that is running on a data directory.</summary>
+    /// <summary>Creates a client for the running peer that uses the given data directory.</summary>
     /// <exception cref="CommandException">No peer is running on the directory, or its address and token files cannot be read.</exception>
     public static ApiClient ForDataDirectory(string dataDirectory)
     {
@@ -95,9 +95,9 @@ internal sealed class ApiClient : IDisposable
     }
 
     /// <summary>
-    /// Runs a call in the specified session, or in a temporary session with a budget in USDC. The same idempotency key maps to the same temporary session,
-    /// which stays open until the call returns a result, so that the call can be retried. A retry with a different budget gets a new session if the first
-    /// session has ended or its budget is too small.
+    /// Runs a call in the specified session. If no session is specified, uses a temporary session with the given budget in USDC. Calls with the same
+    /// idempotency key share one temporary session, which stays open for retries until a call returns a result. If a retry has a different budget, it gets a
+    /// new session only when the first session has ended or has too little budget.
     /// </summary>
     public async Task<JsonNode?> CallInSessionAsync(
         string? sessionId,
@@ -165,7 +165,9 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
-    /// <summary>Ends a session. A failure is only printed, so that it does not hide the call's result or error.</summary>
+    /// <summary>
+    /// Ends a session. If this fails, the error is printed instead of thrown, so that it does not hide the outcome of the call made in the session.
+    /// </summary>
     private async Task EndSessionAsync(string id)
     {
         try

@@ -10,14 +10,15 @@ using Hyperspace.Client;
 namespace Hyperspace.Host.Common;
 
 /// <summary>
-/// Manages the local API's port and the file that holds its URL. While this process is a follower, connections to the port are forwarded to the leader.
+/// Manages the local API's port and the file that holds the API's URL. While this process is a follower in a cluster, connections to the port are forwarded to
+/// the leader.
 /// </summary>
 /// <param name="options">The peer's options.</param>
 /// <param name="port">The port to listen on, or 0 for any free port.</param>
 /// <param name="defaultPort">The default API port, which clients use when no port is specified.</param>
 internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = PeerOptions.DefaultApiPort) : IAsyncDisposable
 {
-    /// <summary>The name of the file in the data directory that holds the process id while the process is a follower.</summary>
+    /// <summary>The name of the file that marks this process as a follower in a cluster. The file is in the data directory and holds the process id.</summary>
     public const string StandbyFileName = "standing-by";
 
     private readonly string _standbyFile = Path.Combine(options.DataDirectory, StandbyFileName);
@@ -51,7 +52,10 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
         }
     }
 
-    /// <summary>Returns the listening socket for the API server. A socket that was used for forwarding is handed over without being closed.</summary>
+    /// <summary>
+    /// Returns the listening socket for the API server. If this process was forwarding connections to the previous leader, returns that same socket without
+    /// closing it.
+    /// </summary>
     /// <exception cref="CommandException">The port is unavailable.</exception>
     public async Task<Socket> AcquireSocketAsync()
     {
@@ -77,7 +81,9 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
     /// <summary>Writes the API's URL to the data directory so that clients can find it.</summary>
     public void PublishUrl(Uri url) => PrivateFiles.Write(_urlFile, Encoding.UTF8.GetBytes(url.ToString()));
 
-    /// <summary>Releases the default port for the next leader, if this process holds it in addition to its own port.</summary>
+    /// <summary>
+    /// Releases the default API port so that the next leader can use it. Applies only if this process listens on the default port in addition to its own port.
+    /// </summary>
     public ValueTask ReleaseDefaultPortAsync() => Interlocked.Exchange(ref _defaultPortForwarder, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     /// <summary>Stops forwarding and deletes the URL file and the follower marker file.</summary>
@@ -89,7 +95,10 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
         File.Delete(_urlFile);
     }
 
-    /// <summary>Also listens on the default port. The previous leader may have used it, and some clients connect only to that port.</summary>
+    /// <summary>
+    /// Starts listening on the default API port in addition to this process's own port. The previous leader may have used the default port, and some clients
+    /// connect only there.
+    /// </summary>
     private void AcquireDefaultPort(IPEndPoint local)
     {
         if (port != defaultPort || local.Port == defaultPort)
@@ -109,8 +118,8 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
     }
 
     /// <summary>
-    /// Binds the configured port. Cluster processes on one machine cannot share the default port, so they fall back to a free port, which clients read from the
-    /// URL file.
+    /// Binds the configured port. If the default port is already in use, a process in a cluster binds a free port instead, because several such processes can
+    /// share a machine. Clients read the actual port from the URL file.
     /// </summary>
     private Socket Bind()
     {

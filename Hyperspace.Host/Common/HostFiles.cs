@@ -3,7 +3,7 @@ using Hyperspace.Client;
 
 namespace Hyperspace.Host.Common;
 
-/// <summary>Declares the files of the command line and of the process itself.</summary>
+/// <summary>Lists the files in the data directory that belong to the CLI and the host process.</summary>
 internal static class HostFiles
 {
     /// <summary>The name of the settings file.</summary>

@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace Hyperspace.Host.Common;
 
 /// <summary>
-/// Reads HTTP request bodies up to a size limit. An oversized body is rejected as soon as it is detected, and Kestrel drains the remainder for up to five
-/// seconds. A client that is still sending can then read the error response instead of getting a broken pipe.
+/// Reads HTTP request bodies up to a size limit. An oversized body is rejected as soon as it is detected. Kestrel then reads and discards the rest for up to
+/// five seconds, so that a client that is still sending gets the error response instead of a broken pipe.
 /// </summary>
 internal static class RequestBody
 {
@@ -17,7 +17,8 @@ internal static class RequestBody
     private const int BufferSize = 64 * 1024;
 
     /// <summary>
-    /// Sets Kestrel's body size limit to <see cref="MaxDiscardedBytes"/>, so that <see cref="ReadAsync"/> handles oversized bodies below that limit.
+    /// Sets Kestrel's body size limit to <see cref="MaxDiscardedBytes"/>. An oversized body below that limit is then rejected by <see cref="ReadAsync"/>
+    /// instead of by Kestrel.
     /// </summary>
     public static void DrainOversizedBodies(this KestrelServerLimits limits) => limits.MaxRequestBodySize = MaxDiscardedBytes;
 

@@ -6,7 +6,8 @@ namespace Hyperspace.Host.Common;
 internal static class SelfProcess
 {
     /// <summary>
-    /// Returns the executable and its leading arguments. The current process may be the program itself, or dotnet or a test host that loaded it.
+    /// Returns the executable and the initial arguments that start this program. These depend on whether the program was started directly or was loaded by
+    /// <c>dotnet</c> or a test host.
     /// </summary>
     /// <param name="otherBuild">The path of another build's <c>hyperspace.dll</c> or self-contained executable, or null for this build.</param>
     public static (string File, IReadOnlyList<string> Arguments) GetCommand(string? otherBuild = null)

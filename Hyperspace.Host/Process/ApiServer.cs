@@ -62,8 +62,9 @@ internal static class ApiServer
         Results.Json(status, ApiJson.Options, "application/json", statusCode: (int)(isHealthy ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable));
 
     /// <summary>
-    /// Requires a local Host and Origin, to block DNS rebinding and malicious pages. Also requires the token and a started peer, except for health checks and
-    /// the dashboard's files. A2A agent cards do not require the token.
+    /// Checks whether a request may use the local API. The Host and Origin headers must be local, which blocks DNS rebinding and malicious web pages. The
+    /// request must also carry the API token, and the peer must have started. Health checks and the dashboard's files are exempt from these last two checks.
+    /// A2A agent cards can be read without the token.
     /// </summary>
     private static async Task AuthorizeAsync(HttpContext context, RequestDelegate next, ApiToken token, PeerHealth health, TimeSpan startupTimeout)
     {

@@ -13,8 +13,8 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Shares the leader's work while this process is a follower. Joins the Akka cluster that is registered in the database, and joins the next leader's cluster
-/// after a failover (ADR-0060).
+/// Lets a follower process take on part of the leader's work. The follower reads the leader's address from the database and joins the leader's Akka cluster.
+/// After a failover, it joins the new leader's cluster (ADR-0060).
 /// </summary>
 /// <param name="options">This process's options, which must include a database and a listen address.</param>
 /// <param name="log">The member's logging settings.</param>
@@ -36,7 +36,9 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     /// <summary>Starts the join loop in the background. Call this method only once.</summary>
     public void Start() => _running = Task.Run(RunAsync);
 
-    /// <summary>Leaves the cluster and waits until the member's port is free. If the gateway is still running, the member's shards are handed over.</summary>
+    /// <summary>
+    /// Leaves the cluster and waits until this member's port is free. If the leader is still running, this member hands over its shards first.
+    /// </summary>
     /// <param name="hasTermEnded">Whether the gateway is known to be no longer the leader.</param>
     public async Task StopAsync(bool hasTermEnded)
     {
@@ -52,8 +54,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     }
 
     /// <summary>
-    /// Returns the endpoint on which the leader forms its Akka cluster, or null if none is configured or the endpoint cannot be bound. The leader then runs the
-    /// peer without members.
+    /// Returns the endpoint on which the leader forms its Akka cluster. Returns null if no endpoint is configured or the endpoint cannot be bound. In that
+    /// case, the leader does all the work itself.
     /// </summary>
     public static ClusterEndpoint? GetGatewayEndpoint(DatabaseOptions database, Action<string> warn)
     {
@@ -134,7 +136,9 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
     }
 
-    /// <summary>Waits for the given time. Returns false if the member is stopping or the active gateway is no longer <paramref name="gateway"/>.</summary>
+    /// <summary>
+    /// Waits for the given time. Returns false if this member is stopping, or if <paramref name="gateway"/> no longer describes the current leader.
+    /// </summary>
     private async Task<bool> DelayAsync(TimeSpan delay, GatewayEntry? gateway = null)
     {
         for (var remaining = delay; remaining > TimeSpan.Zero && ShouldContinue(); remaining -= PollInterval)

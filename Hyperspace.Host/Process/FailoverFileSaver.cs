@@ -4,7 +4,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Process;
 
-/// <summary>Copies the peer's files to the database for the next leader, once per second and once more on shutdown.</summary>
+/// <summary>
+/// Copies the peer's files to the database, so that the next leader can restore them after a failover. The files are copied once per second and once more on
+/// shutdown.
+/// </summary>
 internal sealed partial class FailoverFileSaver : IAsyncDisposable
 {
     private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);

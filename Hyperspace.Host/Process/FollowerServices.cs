@@ -4,7 +4,10 @@ using Hyperspace.Host.Common.Logging;
 
 namespace Hyperspace.Host.Process;
 
-/// <summary>The background work of a follower process, which warms up the JIT, runs MCP servers for the leader and joins the leader's Akka cluster.</summary>
+/// <summary>
+/// The background work that a process does while it is a follower in a cluster. It warms up the JIT, runs MCP servers for the leader and joins the leader's
+/// Akka cluster.
+/// </summary>
 internal sealed class FollowerServices : IAsyncDisposable
 {
     private readonly JitWarmUp _warmUp;

@@ -1,8 +1,8 @@
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Runs a garbage collection when the peer is idle, to return memory used during startup or heavy load to the operating system. The runtime itself collects
-/// only when it needs more memory.
+/// Runs a garbage collection when the peer is idle. This gives the operating system back the memory that was used during startup or heavy load. The runtime
+/// itself collects only when it needs more memory.
 /// </summary>
 internal sealed class IdleGarbageCollector : IDisposable
 {
@@ -12,13 +12,16 @@ internal sealed class IdleGarbageCollector : IDisposable
     /// <summary>The interval between checks of the allocated bytes.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    /// <summary>The number of consecutive idle intervals before a garbage collection. Sessions have been passivated by then.</summary>
+    /// <summary>
+    /// The number of consecutive idle intervals before a garbage collection. This is long enough for idle session actors to be passivated, so their memory is
+    /// freed too.
+    /// </summary>
     public const int IdleIntervals = 5;
 
-    /// <summary>The bytes allocated per interval below which the peer counts as idle. This is about 50 calls.</summary>
+    /// <summary>The peer counts as idle if it allocates fewer than this many bytes in one interval. About 50 calls allocate this much.</summary>
     public const long IdleBytes = 4 << 20;
 
-    /// <summary>The minimum number of bytes allocated since the last garbage collection that justifies another collection.</summary>
+    /// <summary>The number of bytes that must be allocated after a garbage collection before another collection is run.</summary>
     public const long WorkBytes = 64 << 20;
 
     /// <summary>

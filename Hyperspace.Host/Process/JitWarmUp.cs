@@ -10,8 +10,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Warms up the JIT in a follower by running a paid call between two temporary peers. This precompiles the code for startup and the first calls, so the real
-/// peer is ready much sooner after a failover. The temporary peers have their own directories, identities and clusters, and listen on loopback only.
+/// Warms up the JIT in a follower process by running a paid call between two temporary peers. This compiles the code for startup and the first calls in
+/// advance, so the real peer is ready much sooner after a failover. The temporary peers have their own directories, identities and clusters, and listen on
+/// loopback only.
 /// </summary>
 /// <param name="status">The process status that records whether the warm-up is running, or null to skip reporting.</param>
 internal sealed class JitWarmUp(ProcessStatus? status) : IAsyncDisposable
@@ -29,8 +30,8 @@ internal sealed class JitWarmUp(ProcessStatus? status) : IAsyncDisposable
     }
 
     /// <summary>
-    /// Cancels the warm-up. Code that is already compiled remains useful. The temporary peers are stopped later, in <see cref="DisposeAsync"/>, when the real
-    /// peer has started and needs less CPU.
+    /// Cancels the warm-up. Code that is already compiled remains useful. Stopping the temporary peers is left to <see cref="DisposeAsync"/>, so that it does
+    /// not take CPU time from the real peer during startup.
     /// </summary>
     public Task CancelAsync() => _stop.CancelAsync();
 

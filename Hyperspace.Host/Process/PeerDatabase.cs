@@ -8,7 +8,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Process;
 
-/// <summary>The leader's handle on the peer's database. Holds the leader lease and copies the peer's files to the database for the next leader.</summary>
+/// <summary>
+/// The leader process's access to the peer's database. It holds the lease that makes this process the leader, and copies the peer's files to the database for
+/// the next leader.
+/// </summary>
 internal sealed class PeerDatabase : IAsyncDisposable
 {
     private readonly LeaderElectionLease _lease;
@@ -18,7 +21,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
     private PeerDatabase(LeaderElectionLease lease, DatabaseOptions options, string dataDirectory) =>
         (_lease, Options, _dataDirectory) = (lease, options, dataDirectory);
 
-    /// <summary>The database options, including this process's term.</summary>
+    /// <summary>The database options, including the number of this process's term as leader.</summary>
     public DatabaseOptions Options { get; }
 
     /// <summary>A task that completes when another process becomes the leader.</summary>
@@ -82,7 +85,10 @@ internal sealed class PeerDatabase : IAsyncDisposable
     /// <summary>Releases the lease so that another process can become the leader.</summary>
     public ValueTask DisposeAsync() => _lease.DisposeAsync();
 
-    /// <summary>Waits for the leader lease, and keeps the local store files in sync with the database in the meantime.</summary>
+    /// <summary>
+    /// Waits until this process acquires the lease that makes it the leader. While waiting, keeps the local copies of the peer's data in sync with the
+    /// database.
+    /// </summary>
     private static async Task<LeaderElectionLease> AcquireLeaseAsync(
         DatabaseOptions database,
         string dataDirectory,

@@ -5,7 +5,8 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Starts the peer's services after the API server, so that the server can report startup progress. Stops them after the server has stopped accepting calls.
+/// Starts and stops the peer's services. They start after the API server, so that the server can report startup progress. They stop after the server has
+/// stopped accepting calls.
 /// </summary>
 internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycleService
 {
@@ -13,7 +14,10 @@ internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycle
     private readonly Stack<IHostedService> _started = new();
     private Task _actorSystem = Task.CompletedTask;
 
-    /// <summary>Calls <paramref name="add"/> and moves the hosted services that it registers from the host's lifetime to the peer's lifetime.</summary>
+    /// <summary>
+    /// Calls <paramref name="add"/> to register services. Any hosted services among them are then started and stopped by this class instead of directly by the
+    /// host.
+    /// </summary>
     public static void AddTo(IServiceCollection services, Action<IServiceCollection> add)
     {
         var existing = services.Where(IsHosted).ToHashSet();
@@ -65,7 +69,7 @@ internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycle
         }
     }
 
-    /// <summary>Creates the actor system, without actors, while the web server and the network start.</summary>
+    /// <summary>Creates the actor system in parallel with the startup of the web server and the network. No actors are started yet.</summary>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         _actorSystem = Task.Run(services.GetRequiredService<ActorSystem>, cancellationToken);

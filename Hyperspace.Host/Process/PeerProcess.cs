@@ -33,8 +33,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Runs a complete peer in this process: identity, network, actors and the local API. Shutdown runs in reverse order: the peer stops accepting calls, leaves
-/// the cluster (actors flush their journals as they stop), and closes its streams.
+/// Runs a complete peer in this process: identity, network, actors and the local API. On shutdown, the peer first stops accepting calls. It then leaves the
+/// cluster, which stops the actors and flushes their journals. Finally, it closes its network streams.
 /// </summary>
 internal sealed partial class PeerProcess : IAsyncDisposable
 {

@@ -19,10 +19,16 @@ using Hyperspace.Host.Endpoints.Remoting;
 
 namespace Hyperspace.Host.Process;
 
-/// <summary>The registry of all store manifests. A component that persists data must be listed here.</summary>
+/// <summary>
+/// Lists the store manifests of all components. A manifest declares the data that a component persists, so every component that persists data must be listed
+/// here.
+/// </summary>
 internal static class PeerStores
 {
-    /// <summary>The combined manifest of a peer. It is built on each access, so a start without a database never builds it.</summary>
+    /// <summary>
+    /// The manifests of all components, combined into one. It is built only when accessed and is not cached, so a peer that starts without a database never
+    /// builds it.
+    /// </summary>
     public static StoreManifest All =>
         StoreManifest.Combine(
             IdentityStore.Manifest,

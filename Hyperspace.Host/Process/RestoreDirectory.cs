@@ -4,9 +4,9 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// An empty data directory that a backup is being restored into. Volumes and service directories cannot be replaced by a rename, so the files are written to a
-/// staging folder inside the directory and moved out when complete. A non-empty staging folder marks an interrupted restore: no peer starts in the directory,
-/// and the next restore starts over.
+/// An empty data directory that a backup is being restored into. The directory may be a volume or a service's directory, which cannot be replaced by renaming
+/// another directory. The files are therefore written to a staging folder inside it, and moved into place once all are written. If the staging folder still
+/// contains files, the restore was interrupted. In that case, no peer can start in the directory, and the next restore starts over.
 /// </summary>
 internal sealed class RestoreDirectory : IDisposable
 {
@@ -70,7 +70,9 @@ internal sealed class RestoreDirectory : IDisposable
         _isCommitted = true;
     }
 
-    /// <summary>Releases the lock. If the restore was not committed, empties the directory, and deletes it if it did not exist before.</summary>
+    /// <summary>
+    /// Releases the lock. If the restore was not committed, the directory is emptied. It is then also deleted if it was created for this restore.
+    /// </summary>
     public void Dispose()
     {
         if (!_isCommitted)

@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.AutoNat;
 
 /// <summary>
-/// Determines whether this peer is publicly dialable (libp2p/specs autonat). Periodically requests a dial-back from a connected peer and derives the
-/// reachability from the responses. Confirmed addresses are announced while the reachability is Public.
+/// Determines whether this peer can be dialed from the public internet (libp2p/specs autonat). It periodically asks a connected peer to dial back, and derives
+/// the reachability from the responses. While the reachability is Public, the addresses at which a dial-back succeeded are announced to other peers.
 /// </summary>
 public sealed class AutoNatClient : IAsyncDisposable
 {
@@ -179,7 +179,8 @@ public sealed class AutoNatClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Selects a random connected AutoNAT server that was not queried recently. Returns null if there is none, or if this peer has no candidate address.
+    /// Selects a random connected AutoNAT server that was not queried recently. Returns null if there is none, or if this peer has no address for a server to
+    /// dial back.
     /// </summary>
     private PeerId? SelectServer()
     {
@@ -233,7 +234,10 @@ public sealed class AutoNatClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the peer's network prefix (IPv4 /16 or IPv6 /32), which is coarse enough that one operator cannot cast many votes.</summary>
+    /// <summary>
+    /// Returns the peer's network prefix (IPv4 /16 or IPv6 /32). Each prefix has one vote on this peer's reachability. The prefixes are broad so that one
+    /// operator cannot cast many votes.
+    /// </summary>
     private string? GetNetworkPrefix(PeerId peer) =>
         _switch.GetRemoteAddress(peer) is { } address && IpGroup.GetIpAddress(address) is { } ip
             ? Convert.ToHexString(ip.GetAddressBytes().AsSpan(0, ip.AddressFamily == AddressFamily.InterNetwork ? 2 : 4))

@@ -57,8 +57,8 @@ internal static class AutoNatMessages
     }
 
     /// <summary>
-    /// Returns the addresses that the server dials back. Only addresses at the requester's observed IP address qualify, so that a requester cannot make the
-    /// server dial a third party (libp2p/specs autonat). Relay addresses are excluded.
+    /// Returns the requested addresses that the server will dial back. An address qualifies only if it has the IP address that the request came from. This
+    /// prevents a requester from making the server dial a third party (libp2p/specs autonat). Relay addresses are excluded.
     /// </summary>
     /// <param name="requested">The addresses in the request.</param>
     /// <param name="observed">The requester's IP address as observed by the server.</param>
@@ -79,8 +79,8 @@ internal static class AutoNatMessages
             ];
 
     /// <summary>
-    /// Returns the addresses at which this peer may be reachable: its listen addresses, and its listen ports on each observed IP address. A router that
-    /// forwards a port usually keeps the port number.
+    /// Returns the addresses at which this peer may be reachable. These include its listen addresses. They also include each IP address that other peers have
+    /// observed for it, combined with its listen ports. That combination often works because a router that forwards a port usually keeps the port number.
     /// </summary>
     public static IReadOnlyList<Multiaddr> GetCandidateAddresses(IReadOnlyList<Multiaddr> listening, IEnumerable<IPAddress> observed, bool privateNetwork)
     {

@@ -6,7 +6,7 @@ public sealed record AutoNatOptions
     /// <summary>The number of responses that must agree to determine the reachability. The specification requires more than three.</summary>
     public int RequiredVotes { get; init; } = 4;
 
-    /// <summary>The time for which a response counts toward the reachability.</summary>
+    /// <summary>How long a dial-back response is taken into account when the reachability is determined.</summary>
     public TimeSpan MaxVoteAge { get; init; } = TimeSpan.FromHours(2);
 
     /// <summary>The interval between requests while the reachability is unknown.</summary>
@@ -31,8 +31,8 @@ public sealed record AutoNatOptions
     public int RequestsPerMinute { get; init; } = AutoNatLimits.RequestsPerMinute;
 
     /// <summary>
-    /// Whether to include private and loopback addresses. If true, such addresses are dialed back, and votes are counted per peer instead of per network.
-    /// Intended for isolated networks and tests.
+    /// Whether private and loopback addresses are dialed back. If true, each responding peer also has its own vote on the reachability, instead of one vote per
+    /// network. Intended for isolated networks and tests.
     /// </summary>
     public bool PrivateNetwork { get; init; }
 }

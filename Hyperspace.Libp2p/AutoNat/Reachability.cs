@@ -33,9 +33,9 @@ public enum DialBackStatus
 }
 
 /// <summary>
-/// The reachability derived from dial-back responses. More than three must agree (libp2p/specs autonat). Each network has one vote, its latest response, so one
-/// host with many peer ids cannot decide the result. The verdict changes only when the opposing votes reach the required count and are in the majority. Old
-/// votes expire. This type is immutable.
+/// The reachability of this peer, decided by treating dial-back responses as votes. More than three votes must agree (libp2p/specs autonat). Only the latest
+/// response from each network counts, so one host with many peer ids cannot decide the result. The result changes only when the opposing votes reach the
+/// required count and are in the majority. Old votes expire. This type is immutable.
 /// </summary>
 public sealed record ReachabilityState
 {

@@ -19,8 +19,8 @@ public interface IRecordValidator
 public interface IContentRouting
 {
     /// <summary>
-    /// Announces to the k closest peers that this peer provides <paramref name="multihash"/> (34 bytes, sha2-256), and republishes the announcement
-    /// periodically. Returns the number of peers that accepted it.
+    /// Announces to the k closest peers that this peer provides <paramref name="multihash"/> (34 bytes, sha2-256). The announcement is republished
+    /// periodically. Returns the number of peers that accepted the announcement.
     /// </summary>
     Task<int> ProvideAsync(ReadOnlyMemory<byte> multihash, CancellationToken cancellationToken = default);
 
@@ -41,8 +41,8 @@ public interface IContentRouting
     Task<ReadOnlyMemory<byte>?> GetValueAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Yields valid values as they are found, each better than the previous one, so that a caller can use an early value without waiting. The last value is the
-    /// result of <see cref="GetValueAsync"/>. Completes when the query ends.
+    /// Yields valid values as they are found, each better than the previous one. A caller can therefore use an early value without waiting for the query to
+    /// end. The last value is the one that <see cref="GetValueAsync"/> would return. Completes when the query ends.
     /// </summary>
     IAsyncEnumerable<ReadOnlyMemory<byte>> SearchValueAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default);
 

@@ -28,8 +28,8 @@ public sealed class EchoService
     }
 
     /// <summary>
-    /// Sends random bytes over a new stream and waits for the echo, <paramref name="rounds"/> times. Then closes the write side and waits for the remote peer
-    /// to close its own.
+    /// Opens a stream and runs <paramref name="rounds"/> rounds, each of which sends random bytes and waits for the echo. Then closes the write side and waits
+    /// for the remote peer to do the same.
     /// </summary>
     /// <param name="peer">The peer that echoes the bytes.</param>
     /// <param name="bytes">The number of bytes per round. May be 0.</param>

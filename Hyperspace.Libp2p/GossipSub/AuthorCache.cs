@@ -3,21 +3,24 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>The peer id and imported public key of an author with a verified signature. Cached so that neither is rebuilt for each message.</summary>
+/// <summary>
+/// The peer id and public key of a message author whose signature has been verified. Authors are cached so that the id and key are not rebuilt for each
+/// message.
+/// </summary>
 internal sealed record Author(PeerId Peer, PublicKey Key)
 {
     /// <summary>Creates the author for a key pair.</summary>
     public static Author From(KeyPair keys) => new(keys.PeerId, keys.PublicKey);
 }
 
-/// <summary>A bounded, thread-safe cache of authors, keyed by their <c>from</c> bytes.</summary>
+/// <summary>A bounded, thread-safe cache of message authors, keyed by the bytes of a message's <c>from</c> field.</summary>
 internal sealed class AuthorCache
 {
     private const int Capacity = 4096;
     private readonly ConcurrentDictionary<byte[], Author> _authors = new(BytesComparer.Instance);
     private int _count;
 
-    /// <summary>Returns the author for the <c>from</c> bytes, or null if they are not an Ed25519 peer id.</summary>
+    /// <summary>Returns the author identified by a message's <c>from</c> field, or null if the field is not an Ed25519 peer id.</summary>
     public Author? Find(ReadOnlySpan<byte> from, out bool known)
     {
         known = _authors.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(from, out var author);

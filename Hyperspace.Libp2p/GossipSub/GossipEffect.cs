@@ -19,8 +19,8 @@ internal enum GossipEffectKind : byte
     Validate,
 
     /// <summary>
-    /// Connect to <see cref="GossipEffect.Peer"/>, which is a direct peer or was received through peer exchange in a PRUNE.
-    /// <see cref="GossipEffect.SignedRecord"/> is not yet verified.
+    /// Connect to <see cref="GossipEffect.Peer"/>. The peer is either a configured direct peer or one suggested in a PRUNE message (peer exchange).
+    /// <see cref="GossipEffect.SignedRecord"/> has not been verified yet.
     /// </summary>
     Connect,
 }

@@ -1,11 +1,14 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>Tracks outstanding IWANT promises. As in go-libp2p and js-libp2p, one random message id is tracked per IWANT request.</summary>
+/// <summary>
+/// Tracks the messages that peers advertised and this peer requested with IWANT, but that have not arrived yet. Each counts as a promise by the advertising
+/// peer. As in go-libp2p and js-libp2p, only one random message id is tracked per IWANT request.
+/// </summary>
 internal sealed class GossipPromises
 {
     private readonly Dictionary<MessageKey, List<(PeerId Peer, long Deadline)>> _promises = [];
 
-    /// <summary>The number of messages with an outstanding promise.</summary>
+    /// <summary>The number of messages that were requested with IWANT and are still awaited.</summary>
     public int Count => _promises.Count;
 
     public void Add(MessageKey key, PeerId peer, long deadline)
@@ -21,7 +24,10 @@ internal sealed class GossipPromises
         }
     }
 
-    /// <summary>Clears all promises for a message after it arrives from any peer.</summary>
+    /// <summary>
+    /// Stops waiting for a requested message because it has arrived. This fulfills the promises of all peers that advertised the message, regardless of which
+    /// peer sent it.
+    /// </summary>
     public void Fulfill(MessageKey key)
     {
         if (_promises.Count > 0)
@@ -30,7 +36,7 @@ internal sealed class GossipPromises
         }
     }
 
-    /// <summary>Removes overdue promises and reports each peer that broke one.</summary>
+    /// <summary>Stops waiting for requested messages that are overdue, and reports each peer that failed to deliver one.</summary>
     public void CollectBroken(long now, Action<PeerId> onBroken)
     {
         foreach (var (key, peers) in _promises)

@@ -9,7 +9,7 @@ internal readonly record struct IHave(string Topic, IReadOnlyList<ReadOnlyMemory
 /// <summary>A peer offered through peer exchange (PX) in a PRUNE, with its signed peer record (an envelope) if available.</summary>
 internal readonly record struct PxPeer(PeerId Peer, byte[]? SignedRecord);
 
-/// <summary>A PRUNE control message, with its backoff in seconds (null before v1.1) and its peer exchange (PX) peers.</summary>
+/// <summary>A PRUNE control message. It contains a backoff in seconds (null before v1.1) and suggests other peers to connect to (peer exchange).</summary>
 internal readonly record struct Prune(string Topic, ulong? BackoffSeconds, IReadOnlyList<PxPeer>? Peers = null);
 
 /// <summary>

@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Encodes and decodes GossipSub RPCs. The codec is handwritten so that item counts are capped during parsing; a generated parser would first turn 4 MiB of
-/// two-byte items into millions of objects. Each message is copied once and forwarded unchanged.
+/// Encodes and decodes GossipSub RPCs. The codec is handwritten so that it can limit the number of items while it parses. A generated parser would turn 4 MiB
+/// of two-byte items into millions of objects before any limit could be checked. Each message is copied once and forwarded unchanged.
 /// </summary>
 internal static partial class GossipRpcCodec
 {

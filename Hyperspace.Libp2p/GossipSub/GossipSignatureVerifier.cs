@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Verifies message signatures, the most expensive step in handling a message. Batches are verified in parallel. A duplicate that arrives while the first copy
-/// is being verified shares its result. This type is thread-safe.
+/// Verifies message signatures, which is the most expensive step in handling a message. Batches are verified in parallel. If a duplicate arrives while the
+/// first copy is being verified, the result for the first copy is reused. This type is thread-safe.
 /// </summary>
 internal sealed class GossipSignatureVerifier(AuthorCache authors, int parallelism)
 {
@@ -12,7 +12,10 @@ internal sealed class GossipSignatureVerifier(AuthorCache authors, int paralleli
     private readonly Dictionary<MessageKey, SignedMessage> _inFlight = [];
     private readonly ParallelOptions _options = new() { MaxDegreeOfParallelism = parallelism };
 
-    /// <summary>Verifies all messages. A message that another thread is already verifying is replaced in the list by that thread's instance.</summary>
+    /// <summary>
+    /// Verifies the signatures of all messages in the list. If another thread is already verifying an identical message, the list entry is replaced with that
+    /// thread's copy, so that the signature is verified only once.
+    /// </summary>
     public void Verify(List<SignedMessage> messages)
     {
         lock (_gate)

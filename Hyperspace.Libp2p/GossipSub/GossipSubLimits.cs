@@ -15,10 +15,12 @@ public static class GossipSubLimits
     /// <summary>The maximum number of messages queued for one handler.</summary>
     public const int MaxQueuedDeliveries = 4096;
 
-    /// <summary>The maximum time that a reader or publisher waits on a full queue before messages are dropped.</summary>
+    /// <summary>The maximum time that a stream reader or a publisher waits for space in a full queue. After this time, messages are dropped.</summary>
     public static readonly TimeSpan QueueTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>The maximum number of concurrent asynchronous validations. At the limit, readers and publishers wait.</summary>
+    /// <summary>
+    /// The maximum number of concurrent asynchronous validations. At the limit, stream readers and publishers wait until a validation finishes.
+    /// </summary>
     public const int MaxConcurrentValidations = 64;
 
     /// <summary>The timeout for an asynchronous validator.</summary>
@@ -33,10 +35,14 @@ public static class GossipSubLimits
     /// <summary>The maximum number of message bytes cached for IWANT requests. The oldest messages are evicted first.</summary>
     public const long MaxHistoryBytes = 64 << 20;
 
-    /// <summary>The maximum PRUNE backoff that a remote peer can impose, so that it cannot exclude this peer from its mesh permanently.</summary>
+    /// <summary>
+    /// The longest backoff that this peer accepts in a PRUNE. The limit prevents a remote peer from keeping this peer out of a mesh permanently.
+    /// </summary>
     public static readonly TimeSpan MaxBackoff = TimeSpan.FromHours(1);
 
-    /// <summary>The maximum number of ids per outbound IHAVE, and of ids requested from one peer per heartbeat. Matches go-libp2p-pubsub.</summary>
+    /// <summary>
+    /// The maximum number of message ids in one outbound IHAVE. It also limits the ids requested from one peer per heartbeat. Matches go-libp2p-pubsub.
+    /// </summary>
     public const int MaxIHaveLength = 5000;
 
     /// <summary>The maximum number of IHAVE RPCs processed per peer per heartbeat. Matches go-libp2p-pubsub.</summary>
@@ -66,7 +72,7 @@ public static class GossipSubLimits
     /// <summary>The maximum length of a message id, in bytes.</summary>
     public const int MaxIdLength = 128;
 
-    /// <summary>The maximum number of peer exchange (PX) peers read from one RPC. Each requires parsing a key.</summary>
+    /// <summary>The maximum number of peer exchange (PX) peers read from one RPC. The number is limited because a key must be parsed for each peer.</summary>
     public const int MaxPxPeers = 64;
 
     /// <summary>The maximum number of control RPC bytes queued for one slow peer, in addition to <see cref="MaxQueuedBytes"/> of messages.</summary>

@@ -1,14 +1,15 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// The format of message ids. Peers that use different formats still receive mesh messages from each other, but lazy pull (IHAVE/IWANT) between them fails.
+/// The format of message ids. Peers that use different formats still receive each other's messages through the mesh. However, they cannot fetch missed messages
+/// from each other with IHAVE and IWANT.
 /// </summary>
 public enum MessageIdForm
 {
-    /// <summary>js-libp2p's default: the author's public key protobuf ‖ seqno (44 bytes).</summary>
+    /// <summary>The author's protobuf-encoded public key followed by the sequence number (44 bytes). This is the default in js-libp2p.</summary>
     KeyAndSequence,
 
-    /// <summary>The default of the pubsub specification and go-libp2p: the <c>from</c> field ‖ seqno (46 bytes).</summary>
+    /// <summary>The <c>from</c> field followed by the sequence number (46 bytes). This is the default in the pubsub specification and in go-libp2p.</summary>
     AuthorAndSequence,
 }
 
@@ -40,10 +41,15 @@ public sealed record GossipSubParameters
     /// <summary>The number of highest-scoring peers retained when an oversubscribed mesh is pruned.</summary>
     public int Dscore { get; init; } = 4;
 
-    /// <summary>The minimum number of outbound peers in a mesh, which protects against eclipse attacks by inbound peers.</summary>
+    /// <summary>
+    /// The minimum number of peers in a mesh that this peer dialed itself. This prevents an attacker from filling the mesh through inbound connections (an
+    /// eclipse attack).
+    /// </summary>
     public int Dout { get; init; } = 2;
 
-    /// <summary>The fraction of peers outside the mesh that receive IHAVE, used when it yields more than <see cref="Dlazy"/> peers.</summary>
+    /// <summary>
+    /// The fraction of the peers outside the mesh that receive IHAVE. If this fraction is fewer than <see cref="Dlazy"/> peers, that minimum applies instead.
+    /// </summary>
     public double GossipFactor { get; init; } = 0.25;
 
     /// <summary>The interval between heartbeats.</summary>
@@ -61,7 +67,10 @@ public sealed record GossipSubParameters
     /// <inheritdoc cref="GossipSubLimits.MaxHistoryBytes"/>
     public long MaxHistoryBytes { get; init; } = GossipSubLimits.MaxHistoryBytes;
 
-    /// <summary>The time after the last publish for which the fanout peers of an unsubscribed topic are retained.</summary>
+    /// <summary>
+    /// How long a topic's fanout peers are retained after this peer last published to the topic. Fanout applies only to topics that this peer does not
+    /// subscribe to.
+    /// </summary>
     public TimeSpan FanoutTtl { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>The minimum time for which a message id stays in the seen cache.</summary>
@@ -76,7 +85,7 @@ public sealed record GossipSubParameters
     /// <inheritdoc cref="GossipSubLimits.MaxBackoff"/>
     public TimeSpan MaxBackoff { get; init; } = GossipSubLimits.MaxBackoff;
 
-    /// <summary>The period after a PRUNE during which a GRAFT receives a double penalty.</summary>
+    /// <summary>The period after a PRUNE during which the pruned peer is penalized twice as much for sending a GRAFT.</summary>
     public TimeSpan GraftFloodThreshold { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The number of heartbeats between opportunistic grafts.</summary>
@@ -91,7 +100,9 @@ public sealed record GossipSubParameters
     /// <inheritdoc cref="GossipSubLimits.MaxIHaveMessages"/>
     public int MaxIHaveMessages { get; init; } = GossipSubLimits.MaxIHaveMessages;
 
-    /// <summary>The time within which a message requested with IWANT must arrive before it counts as a broken promise.</summary>
+    /// <summary>
+    /// The time that a peer has to deliver a message requested with IWANT. A peer that misses this deadline is penalized for a broken promise.
+    /// </summary>
     public TimeSpan IWantFollowUp { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>The maximum number of times that a message is sent to the same peer in response to IWANT.</summary>
@@ -103,7 +114,10 @@ public sealed record GossipSubParameters
     /// <summary>Whether a PRUNE includes other peers of the topic and their signed peer records (peer exchange).</summary>
     public bool DoPx { get; init; }
 
-    /// <summary>Whether the PRUNEs sent on unsubscribe also include peer exchange. Applies only with <see cref="DoPx"/>.</summary>
+    /// <summary>
+    /// Whether the PRUNE messages that this peer sends when it unsubscribes also suggest other peers (peer exchange). Applies only if <see cref="DoPx"/> is
+    /// true.
+    /// </summary>
     public bool PxOnUnsubscribe { get; init; } = true;
 
     /// <summary>The maximum number of peer exchange (PX) peers sent in, or accepted from, one PRUNE.</summary>
@@ -112,7 +126,7 @@ public sealed record GossipSubParameters
     /// <inheritdoc cref="GossipSubLimits.MaxPxConnects"/>
     public int MaxPxConnects { get; init; } = GossipSubLimits.MaxPxConnects;
 
-    /// <summary>The minimum payload size, in bytes, for which IDONTWANT is sent to mesh peers when a message arrives.</summary>
+    /// <summary>The minimum payload size, in bytes, at which a received message causes this peer to send IDONTWANT to its mesh peers.</summary>
     public int IDontWantMinSize { get; init; } = 512;
 
     /// <inheritdoc cref="GossipSubLimits.MaxIDontWantIds"/>
@@ -122,8 +136,8 @@ public sealed record GossipSubParameters
     public int IDontWantHeartbeats { get; init; } = 3;
 
     /// <summary>
-    /// The peers with explicit peering agreements. They exchange all messages of shared topics with this peer, outside the mesh and regardless of score. Both
-    /// sides should list each other.
+    /// The peers that this peer has an explicit peering agreement with. It exchanges all messages of shared topics with them, without using the mesh and
+    /// regardless of their score. Each side should list the other.
     /// </summary>
     public IReadOnlySet<PeerId> DirectPeers { get; init; } = new HashSet<PeerId>();
 
@@ -140,8 +154,8 @@ public sealed record GossipSubParameters
     public int MaxTopicsPerPeer { get; init; } = GossipSubLimits.MaxTopicsPerPeer;
 
     /// <summary>
-    /// A filter that selects the topics for which remote subscriptions are recorded, or null to allow all topics. Local subscriptions must also pass the
-    /// filter.
+    /// A filter that decides which topics are allowed, or null to allow all topics. Remote peers' subscriptions to other topics are not recorded, and this peer
+    /// cannot subscribe to those topics.
     /// </summary>
     public Func<string, bool>? SubscriptionFilter { get; init; }
 

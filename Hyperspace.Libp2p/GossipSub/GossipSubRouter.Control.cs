@@ -141,7 +141,9 @@ internal sealed partial class GossipSubRouter
         }
     }
 
-    /// <summary>Requests connections to a random subset of the peer exchange (PX) peers, within this heartbeat's limit.</summary>
+    /// <summary>
+    /// Requests connections to a random subset of the peers suggested in a PRUNE (peer exchange). The number of such connections is limited per heartbeat.
+    /// </summary>
     private void ConnectPxPeers(IReadOnlyList<PxPeer> pxPeers, List<GossipEffect> effects)
     {
         var candidates = pxPeers.Where(p => p.Peer != _local && !_peers.ContainsKey(p.Peer)).DistinctBy(static p => p.Peer).ToList();

@@ -164,8 +164,8 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// Reduces the candidates to a random subset, preferring peers not yet selected in the current round. A message is announced for only a few heartbeats, so
-    /// a peer skipped in all of them would never receive its id.
+    /// Randomly selects the peers that receive IHAVE in this heartbeat, preferring those that have not had a turn recently. A message is announced for only a
+    /// few heartbeats, so a peer that is skipped in all of them would never learn of it.
     /// </summary>
     private void SelectGossipPeers(TopicState topic, int count)
     {

@@ -44,7 +44,8 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// Prunes the mesh to <c>D</c> peers: the <c>Dscore</c> highest-scoring peers plus random peers, including <c>Dout</c> outbound peers if available.
+    /// Prunes the mesh to <c>D</c> peers. The <c>Dscore</c> highest-scoring peers are kept, and the rest are chosen at random. The selection is then adjusted
+    /// to include <c>Dout</c> outbound peers, if that many are available.
     /// </summary>
     private void ShrinkMesh(TopicState topic, long now)
     {
@@ -154,7 +155,9 @@ internal sealed partial class GossipSubRouter
         );
     }
 
-    /// <summary>Selects random peers of the topic with a non-negative score to offer to a pruned peer (PX).</summary>
+    /// <summary>
+    /// Selects the peers to suggest to a pruned peer (peer exchange). They are chosen at random from the topic's peers whose score is not negative.
+    /// </summary>
     private List<PxPeer>? SelectPxPeers(TopicState topic, PeerState to)
     {
         var candidates = topic.Subscribers.Where(p => p != to && p.SupportsMesh && p.Score >= 0).ToList();

@@ -2,7 +2,7 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 internal sealed partial class GossipSubRouter
 {
-    /// <summary>Publishes a signed local message and caches it for lazy pull. Adds one effect per recipient.</summary>
+    /// <summary>Publishes a signed local message and caches it so that peers can request it with IWANT. Adds one send effect per recipient.</summary>
     public void Publish(SignedMessage message, long now, List<GossipEffect> effects)
     {
         _seen.Add(message.Key);
@@ -31,7 +31,10 @@ internal sealed partial class GossipSubRouter
         SendToFloodPeers(topic, message, null, effects);
     }
 
-    /// <summary>Returns the mesh peers, topped up to D while the mesh is still forming, or the fanout peers if the topic is not joined.</summary>
+    /// <summary>
+    /// Returns the recipients of a message that this peer publishes. If this peer subscribes to the topic, these are the mesh peers, plus other subscribers if
+    /// the mesh has fewer than D peers. Otherwise, they are the fanout peers.
+    /// </summary>
     private List<PeerState> GetPublishTargets(TopicState topic, long now)
     {
         if (!topic.Joined)
@@ -55,7 +58,9 @@ internal sealed partial class GossipSubRouter
     private static void Send(PeerState peer, SignedMessage message, List<GossipEffect> effects) =>
         effects.Add(new GossipEffect(GossipEffectKind.SendMessage, peer.Peer, message, null));
 
-    /// <summary>Returns whether the peer may still need the message: it is not the author and has not sent IDONTWANT for it.</summary>
+    /// <summary>
+    /// Returns whether a message should be forwarded to a peer. Returns false if the peer is the message's author or has sent IDONTWANT for the message.
+    /// </summary>
     private bool ShouldForwardTo(PeerState peer, SignedMessage message)
     {
         if (peer.Peer.Bytes.Span.SequenceEqual(message.From))
@@ -81,7 +86,9 @@ internal sealed partial class GossipSubRouter
         }
     }
 
-    /// <summary>Adds random subscribers that meet the publish threshold until the list has <paramref name="count"/> peers.</summary>
+    /// <summary>
+    /// Adds random subscribers to the list until it has <paramref name="count"/> peers. Only subscribers whose score meets the publish threshold are added.
+    /// </summary>
     private void AddRandomSubscribers(TopicState topic, List<PeerState> targets, int count)
     {
         if (targets.Count >= count)

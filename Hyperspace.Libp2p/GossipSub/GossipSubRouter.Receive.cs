@@ -70,7 +70,7 @@ internal sealed partial class GossipSubRouter
         _score.AddPenalty(from);
     }
 
-    /// <summary>Applies the validation result for a message from a <see cref="GossipEffectKind.Validate"/> effect.</summary>
+    /// <summary>Applies the result of a message validation that the router requested with a <see cref="GossipEffectKind.Validate"/> effect.</summary>
     public void OnValidated(PeerId from, SignedMessage message, PubSub.Validation verdict, long now, List<GossipEffect> effects)
     {
         switch (verdict)
@@ -180,8 +180,8 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// Sends IDONTWANT to the mesh as soon as a large message arrives, before validation. The signature must already be verified, or a forgery could make the
-    /// mesh withhold the real message.
+    /// Sends IDONTWANT to the mesh peers as soon as a large message arrives, before the topic's validator runs. The signature must already be verified.
+    /// Otherwise, a forged message could stop the mesh peers from sending the real one.
     /// </summary>
     private void SendIDontWant(TopicState topic, PeerState sender, SignedMessage message)
     {

@@ -3,10 +3,10 @@ using System.Net;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// The GossipSub router, implemented as a state machine that turns events into effects and uses no socket, clock or thread. Time is a monotonic millisecond
-/// count and randomness comes from the supplied <see cref="Random"/>, so runs are reproducible. This type is not thread-safe. This file handles peers and
-/// subscriptions. See <c>.Publish</c> for local messages, <c>.Receive</c> and <c>.Control</c> for inbound RPCs, <c>.Mesh</c> for the mesh, and
-/// <c>.Heartbeat</c> for maintenance and gossip.
+/// The GossipSub router. It is a state machine that receives events and returns effects, which are actions for the caller to perform. It uses no socket, clock
+/// or thread. The caller supplies the time in monotonic milliseconds and a <see cref="Random"/> instance, so its behavior is reproducible. This type is not
+/// thread-safe. This file handles peers and subscriptions. The other files handle local messages (<c>.Publish</c>), inbound RPCs (<c>.Receive</c> and
+/// <c>.Control</c>), the mesh (<c>.Mesh</c>), and maintenance and gossip (<c>.Heartbeat</c>).
 /// </summary>
 internal sealed partial class GossipSubRouter
 {
@@ -30,8 +30,9 @@ internal sealed partial class GossipSubRouter
     private int _pxConnects;
 
     /// <summary>
-    /// Creates a router for <paramref name="local"/>. Messages produce a <see cref="GossipEffectKind.Validate"/> effect if <paramref name="needsValidation"/>
-    /// returns true for their topic. <paramref name="getSignedRecord"/> returns a peer's signed peer record for peer exchange (PX).
+    /// Creates a router for the peer <paramref name="local"/>. If <paramref name="needsValidation"/> returns true for a topic, the router emits a
+    /// <see cref="GossipEffectKind.Validate"/> effect for each message of that topic. <paramref name="getSignedRecord"/> returns the signed peer record to
+    /// include when a peer is suggested to others (peer exchange).
     /// </summary>
     public GossipSubRouter(
         PeerId local,
@@ -95,8 +96,8 @@ internal sealed partial class GossipSubRouter
     public IReadOnlyList<PeerScoreBreakdown> GetScores() => _score.Inspect();
 
     /// <summary>
-    /// Adds a connected peer and sends it this peer's subscriptions. <paramref name="address"/>, if known, is used for IP colocation scoring (P6). Has no
-    /// effect if the peer was already added.
+    /// Adds a connected peer and sends it the local subscriptions. If <paramref name="address"/> is known, it is used to penalize peers that share an IP
+    /// address (score component P6). Has no effect if the peer was already added.
     /// </summary>
     public void AddPeer(PeerId peer, GossipSubVersion version, bool outbound, List<GossipEffect> effects, IPAddress? address = null)
     {
@@ -120,7 +121,7 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// Resends the subscriptions, GRAFTs and cached message ids after the stream to a peer is reopened, because data sent on the previous stream may be lost.
+    /// Resends the subscriptions, GRAFTs and cached message ids after the stream to a peer is reopened. Data sent on the previous stream may have been lost.
     /// </summary>
     public void OnStreamReopened(PeerId peer, List<GossipEffect> effects)
     {
@@ -257,7 +258,7 @@ internal sealed partial class GossipSubRouter
         }
     }
 
-    /// <summary>Returns the control RPC that is sent to a peer after the current event is processed, creating it if needed.</summary>
+    /// <summary>Returns the pending control RPC for a peer, creating it if needed. The RPC is sent after the current event has been processed.</summary>
     private GossipRpc GetPendingRpc(PeerState peer)
     {
         if (peer.Pending is null)

@@ -49,7 +49,10 @@ public sealed partial class GossipSubService
         _protectedPeers = meshes;
     }
 
-    /// <summary>Polls the remote IP addresses of all peers, because the switch does not report additional connections to a connected peer.</summary>
+    /// <summary>
+    /// Polls the remote IP addresses of all peers. Polling is needed because the switch does not report when an already connected peer gains another
+    /// connection.
+    /// </summary>
     private void RefreshAddresses()
     {
         PeerId[] peers;

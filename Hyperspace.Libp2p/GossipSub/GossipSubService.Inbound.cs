@@ -77,7 +77,8 @@ public sealed partial class GossipSubService
     }
 
     /// <summary>
-    /// Validates messages and delivers the accepted ones. Waits a limited time for slow handlers, which applies backpressure to the remote peer.
+    /// Validates messages and delivers the accepted ones to the subscribers' handlers. If a handler is slow, this method waits for a limited time, which
+    /// applies backpressure to the remote peer.
     /// </summary>
     private async ValueTask ValidateAndDeliverAsync(List<GossipEffect> inbox, CancellationToken cancellationToken)
     {
@@ -123,8 +124,8 @@ public sealed partial class GossipSubService
     }
 
     /// <summary>
-    /// Passes the validation result to the router, which forwards an accepted message. Returns whether the caller should deliver the message. The caller must
-    /// deliver the validated instance, which holds the validator's data.
+    /// Passes the validation result to the router, which forwards the message if it was accepted. Returns whether the caller should deliver the message to
+    /// local subscribers. The caller must deliver the same object that was validated, because the validator may have attached data to it.
     /// </summary>
     private bool ApplyValidationResult(PeerId from, SignedMessage message, Validation verdict)
     {

@@ -67,7 +67,10 @@ public sealed partial class GossipSubService
         }
     }
 
-    /// <summary>Connects to a direct peer or a peer exchange (PX) peer. The signed peer record is used only if that peer signed it.</summary>
+    /// <summary>
+    /// Connects to a configured direct peer or to a peer suggested in a PRUNE (peer exchange). The addresses in the signed peer record are used only if the
+    /// peer being dialed signed the record.
+    /// </summary>
     private async Task ConnectAsync(PeerId peer, byte[]? signedRecord)
     {
         // Yield immediately, because the caller holds the router's lock.
@@ -119,7 +122,8 @@ public sealed partial class GossipSubService
     }
 
     /// <summary>
-    /// Returns a task that completes when any recipient of the pending effects is no longer congested, or null unless all recipients are congested.
+    /// Returns a task to wait on if the send queues of all recipients of the pending messages are congested. The task completes when one of the queues has room
+    /// again. Returns null if there is no need to wait.
     /// </summary>
     private Task? GetBackpressureTask()
     {
@@ -140,7 +144,10 @@ public sealed partial class GossipSubService
         return congested is null ? null : Task.WhenAny(congested.ConvertAll(q => q.WaitForCapacityAsync()));
     }
 
-    /// <summary>Executes the router's effects and adds local deliveries and validations to <paramref name="inbox"/>. The caller must hold the lock.</summary>
+    /// <summary>
+    /// Performs the actions that the router requested. Local deliveries and validations are not run here, but are added to <paramref name="inbox"/>. The caller
+    /// must hold the lock.
+    /// </summary>
     private void Dispatch(List<GossipEffect>? inbox)
     {
         foreach (var effect in _effects)

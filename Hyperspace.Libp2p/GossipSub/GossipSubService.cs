@@ -7,8 +7,8 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
 /// Runs GossipSub over an <see cref="ISwitch"/> and supplies the router with streams, a clock and a lock. The service starts when it is constructed. Signature
-/// checks and validators run on the reader threads, outside the lock (<c>.Inbound</c>). See <c>.Links</c> for peer links and <c>.Heartbeat</c> for periodic
-/// work.
+/// checks and validators run outside the lock, on the threads that read the streams. The other files of this class handle inbound messages (<c>.Inbound</c>),
+/// outbound streams to peers (<c>.Links</c>) and periodic work (<c>.Heartbeat</c>).
 /// </summary>
 public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncDisposable
 {

@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// The RPCs received on one stream since the last read, in order. Batching lets them share one acquisition of the router's lock and have their signatures
-/// verified in parallel.
+/// The RPCs received on one stream since the last read, in order. They are processed as a batch so that the router's lock is taken only once and the signatures
+/// can be verified in parallel.
 /// </summary>
 internal sealed class InboundBatch(GossipSubOptions options)
 {
@@ -18,7 +18,7 @@ internal sealed class InboundBatch(GossipSubOptions options)
     /// <summary>The total size of the RPCs, in bytes.</summary>
     public int Bytes { get; private set; }
 
-    /// <summary>The error in the data that follows these RPCs, or null if there is none.</summary>
+    /// <summary>The error that occurred while reading the data after this batch's RPCs, or null if there was none.</summary>
     public InvalidDataException? Failure { get; private set; }
 
     /// <summary>Waits for an RPC, then adds any further RPCs that are already buffered. Returns false at the end of the stream.</summary>

@@ -4,14 +4,14 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Counts the peers per IP address for the IP colocation factor (P6). IPv6 addresses are grouped by /64, which one host can own entirely. IPv4-mapped IPv6
-/// addresses count as IPv4.
+/// Counts the peers at each IP address, so that peers sharing an address can be penalized (score component P6). IPv6 addresses are grouped by /64 prefix,
+/// because one host can own an entire /64. IPv4-mapped IPv6 addresses count as IPv4.
 /// </summary>
 internal sealed class IpColocationTracker(int threshold, IReadOnlyList<IPNetwork> whitelist)
 {
     private readonly Dictionary<IPAddress, HashSet<PeerScoreRecord>> _peers = [];
 
-    /// <summary>Sets the addresses that a peer is counted under.</summary>
+    /// <summary>Sets a peer's IP addresses and updates the peer count of each address.</summary>
     public void Set(PeerScoreRecord peer, IEnumerable<IPAddress> addresses)
     {
         var next = addresses.Select(GetIpGroup).OfType<IPAddress>().ToHashSet();
@@ -40,7 +40,10 @@ internal sealed class IpColocationTracker(int threshold, IReadOnlyList<IPNetwork
         peer.Invalidate();
     }
 
-    /// <summary>Returns the P6 value: for each of the peer's addresses, the square of the number of peers above the threshold, summed.</summary>
+    /// <summary>
+    /// Returns a peer's IP colocation factor (score component P6). For each of the peer's addresses, the number of peers in excess of the threshold is squared.
+    /// The result is the sum of these squares.
+    /// </summary>
     public double GetColocationFactor(PeerScoreRecord peer)
     {
         var sum = 0.0;
@@ -65,7 +68,7 @@ internal sealed class IpColocationTracker(int threshold, IReadOnlyList<IPNetwork
         InvalidateScores(peers);
     }
 
-    /// <summary>Invalidates the cached scores of all peers that share an address, after a peer is added or removed.</summary>
+    /// <summary>Invalidates the cached scores of all peers at one IP address. Called after a peer is added to or removed from that address.</summary>
     private void InvalidateScores(HashSet<PeerScoreRecord> peers)
     {
         if (peers.Count < threshold)
@@ -79,7 +82,10 @@ internal sealed class IpColocationTracker(int threshold, IReadOnlyList<IPNetwork
         }
     }
 
-    /// <summary>Returns the address group that an address is counted under, or null if the address is whitelisted.</summary>
+    /// <summary>
+    /// Returns the group in which an IP address is counted: the address itself for IPv4, or its /64 prefix for IPv6. Returns null if the address is
+    /// whitelisted.
+    /// </summary>
     private IPAddress? GetIpGroup(IPAddress address)
     {
         address = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;

@@ -50,7 +50,10 @@ internal sealed class MessageCache(int historyLength, int historyGossip, long ma
         return count;
     }
 
-    /// <summary>Adds the ids of a topic's messages from the gossip window, or from the last <paramref name="heartbeats"/> heartbeats if specified.</summary>
+    /// <summary>
+    /// Adds the ids of a topic's recent messages to the list. Covers the last <paramref name="heartbeats"/> heartbeats, or by default the heartbeats for which
+    /// messages are still announced with IHAVE.
+    /// </summary>
     public void CollectIds(string topic, List<ReadOnlyMemory<byte>> ids, int? heartbeats = null)
     {
         var remaining = heartbeats ?? historyGossip;

@@ -5,8 +5,8 @@ using System.Security.Cryptography;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// The first 128 bits of the SHA-256 of a message id. Caches store this key instead of the id, so that each entry takes 16 bytes for any id format and an
-/// attacker cannot force a collision.
+/// The first 128 bits of the SHA-256 hash of a message id. Caches store this key instead of the id, so each entry takes 16 bytes regardless of the id format.
+/// The hash prevents an attacker from forcing a collision.
 /// </summary>
 internal readonly record struct MessageKey(ulong High, ulong Low)
 {

@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Tracks the peers that delivered each message, during validation and for the P3 window after acceptance. The validation result applies to every peer that
-/// delivered the message, including those that delivered it during validation.
+/// Tracks which peers delivered each message. Tracking lasts while the message is validated and, if it is accepted, until the mesh delivery window (score
+/// component P3) ends. The validation result affects the score of every peer that delivered the message, even if its copy arrived before validation finished.
 /// </summary>
 internal sealed partial class PeerScore
 {
@@ -12,7 +12,10 @@ internal sealed partial class PeerScore
     /// <summary>Records the first delivery of a message that is about to be validated.</summary>
     public void OnValidationStarted(PeerScoreRecord sender, MessageKey key) => _deliveries[key] = new Delivery(sender);
 
-    /// <summary>Credits an accepted message: P2 for the first sender, and P3 for each mesh peer that delivered it.</summary>
+    /// <summary>
+    /// Rewards the peers that delivered an accepted message. The first sender is credited with a first delivery (P2), and each mesh peer that sent the message
+    /// is credited with a mesh delivery (P3).
+    /// </summary>
     public void OnAccepted(PeerScoreRecord? sender, string topic, MessageKey key, long now)
     {
         var weights = parameters.ForTopic(topic);
@@ -51,7 +54,7 @@ internal sealed partial class PeerScore
         _windows.Enqueue((key, delivery.Until.Value));
     }
 
-    /// <summary>Applies the P4 penalty to every peer that delivered a rejected message.</summary>
+    /// <summary>Applies the invalid message penalty (P4) to every peer that delivered a rejected message.</summary>
     public void OnRejected(string topic, MessageKey key, long now)
     {
         if (!_deliveries.Remove(key, out var delivery))
@@ -89,7 +92,7 @@ internal sealed partial class PeerScore
         }
     }
 
-    /// <summary>Applies the P4 penalty for a message that has an invalid signature or was rejected earlier.</summary>
+    /// <summary>Applies the invalid message penalty (P4) for a message that has an invalid signature or was rejected earlier.</summary>
     public void OnInvalidMessage(PeerScoreRecord record, string topic)
     {
         GetOrAddCounters(record, topic).InvalidMessages++;
@@ -105,7 +108,7 @@ internal sealed partial class PeerScore
         }
     }
 
-    /// <summary>Removes the deliveries whose P3 window has ended.</summary>
+    /// <summary>Stops tracking the messages for which a duplicate no longer counts as a mesh delivery (P3).</summary>
     private void ExpireDeliveries(long now)
     {
         // Window lengths vary by topic. A short window queued behind a longer one is removed when the longer one ends.
@@ -118,10 +121,10 @@ internal sealed partial class PeerScore
 
     private sealed class Delivery(PeerScoreRecord first)
     {
-        /// <summary>The peers that delivered the message during validation or within the window.</summary>
+        /// <summary>The peers that delivered the message, either during its validation or within the mesh delivery window that follows.</summary>
         public HashSet<PeerScoreRecord> Peers { get; } = [first];
 
-        /// <summary>The end of the P3 window, or null until the message is accepted.</summary>
+        /// <summary>The time until which a duplicate still counts as a mesh delivery (P3), or null if the message has not been accepted yet.</summary>
         public long? Until { get; set; }
     }
 }

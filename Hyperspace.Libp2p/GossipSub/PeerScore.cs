@@ -3,9 +3,9 @@ using System.Net;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Computes peer scores (gossipsub v1.1): P1 time in mesh, P2 first deliveries, P3 mesh deliveries, P3b mesh failures, P4 invalid messages, P5
-/// application-specific score, P6 IP colocation and P7 behavioral penalty. This file handles peers and decay; <c>.Deliveries</c> handles messages. The router
-/// supplies the time.
+/// Computes peer scores as defined by gossipsub v1.1. The components are time in mesh (P1), first deliveries (P2), mesh deliveries (P3), mesh failures (P3b),
+/// invalid messages (P4), application-specific score (P5), IP colocation (P6) and behavioral penalty (P7). This file handles peers and decay, and the
+/// <c>.Deliveries</c> file handles messages. The router supplies the time.
 /// </summary>
 internal sealed partial class PeerScore(PeerScoreParameters parameters)
 {
@@ -19,7 +19,7 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
     /// <summary>The number of tracked peers, including disconnected peers with retained penalties.</summary>
     public int Count => _records.Count;
 
-    /// <summary>Registers a connected peer. Returns its retained record if it has one, or a new record.</summary>
+    /// <summary>Registers a connected peer and returns its score record. A record retained from an earlier connection is reused.</summary>
     public PeerScoreRecord Connect(PeerId peer, IPAddress? address)
     {
         if (!_records.TryGetValue(peer, out var record))
@@ -41,7 +41,8 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
     public void SetAddresses(PeerScoreRecord record, IEnumerable<IPAddress> addresses) => _colocation.Set(record, addresses);
 
     /// <summary>
-    /// Handles a peer's disconnection. Positive counters are reset. If the peer has penalties, its record is retained and its address still counts toward P6.
+    /// Handles a peer's disconnection. The counters that raise the peer's score are reset. If the peer has penalties, its record is retained, and its address
+    /// still counts toward IP colocation (P6).
     /// </summary>
     public void Disconnect(PeerScoreRecord record, long now)
     {
@@ -71,7 +72,9 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         record.Invalidate();
     }
 
-    /// <summary>Records that the peer left a topic's mesh. Any delivery deficit becomes a mesh failure penalty (P3b).</summary>
+    /// <summary>
+    /// Records that the peer left a topic's mesh. If the peer delivered fewer messages than expected, the shortfall becomes a mesh failure penalty (P3b).
+    /// </summary>
     public void OnPrune(PeerScoreRecord record, string topic)
     {
         if (record.Topics is { } topics && topics.TryGetValue(topic, out var counters))
@@ -82,7 +85,8 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
     }
 
     /// <summary>
-    /// Adds <paramref name="count"/> to the peer's behavioral penalty (P7), for a broken promise, a GRAFT during backoff or an oversized RPC.
+    /// Adds <paramref name="count"/> to the peer's behavioral penalty (P7). A peer is penalized for not delivering a message that it advertised, for sending a
+    /// GRAFT during backoff, or for sending an oversized RPC.
     /// </summary>
     public void AddPenalty(PeerScoreRecord record, int count = 1)
     {

@@ -17,21 +17,24 @@ public sealed record PeerScoreParameters
     /// <summary>The score below which all RPCs from a peer are ignored.</summary>
     public double GraylistThreshold { get; init; } = -80;
 
-    /// <summary>The minimum score for accepting peer exchange (PX) from a peer's PRUNE.</summary>
+    /// <summary>The minimum score that a peer needs for this peer to use the peers suggested in its PRUNE messages (peer exchange).</summary>
     public double AcceptPxThreshold { get; init; } = 10;
 
-    /// <summary>The median mesh score below which opportunistic grafting is triggered.</summary>
+    /// <summary>
+    /// The threshold for opportunistic grafting. If the median score of a mesh's peers falls below this value, better-scoring peers are added to the mesh.
+    /// </summary>
     public double OpportunisticGraftThreshold { get; init; } = 20;
 
-    /// <summary>The P1 to P4 parameters of specific topics, by topic name.</summary>
+    /// <summary>The score parameters (P1 to P4) for individual topics, keyed by topic name.</summary>
     public IReadOnlyDictionary<string, TopicScoreParameters> Topics { get; init; } = new Dictionary<string, TopicScoreParameters>();
 
     /// <summary>
-    /// The P1 to P4 parameters of topics that are not configured individually. Defaults to P4 only, so that invalid messages are always penalized.
+    /// The score parameters for topics that are not configured individually. By default, only the penalty for invalid messages (P4) is enabled, so that such
+    /// messages are penalized in every topic.
     /// </summary>
     public TopicScoreParameters DefaultTopic { get; init; } = TopicScoreParameters.InvalidMessagesOnly;
 
-    /// <summary>The maximum total contribution of P1 to P4 across all topics, or 0 for no limit.</summary>
+    /// <summary>The maximum amount that all topics together can contribute to a peer's score (P1 to P4), or 0 for no limit.</summary>
     public double TopicScoreCap { get; init; } = 10;
 
     /// <summary>P5: the weight of <see cref="AppSpecificScore"/>.</summary>
@@ -43,7 +46,10 @@ public sealed record PeerScoreParameters
     /// </summary>
     public Func<PeerId, double>? AppSpecificScore { get; init; }
 
-    /// <summary>P6: the weight of the squared number of peers above the threshold on one IP address. Must not be positive.</summary>
+    /// <summary>
+    /// P6: the weight of the penalty for sharing an IP address. The penalty is the square of the number of peers in excess of the threshold. The weight must
+    /// not be positive.
+    /// </summary>
     public double ColocationWeight { get; init; } = -5;
 
     /// <summary>P6: the number of peers that can share an IP address without a penalty.</summary>
@@ -52,7 +58,10 @@ public sealed record PeerScoreParameters
     /// <summary>P6: the networks exempt from the colocation penalty. Defaults to the loopback ranges, which remote peers cannot connect from.</summary>
     public IReadOnlyList<IPNetwork> ColocationWhitelist { get; init; } = [IPNetwork.Parse("127.0.0.0/8"), IPNetwork.Parse("::1/128")];
 
-    /// <summary>P7: the weight of the squared behavioral penalty above the threshold. Must not be positive.</summary>
+    /// <summary>
+    /// P7: the weight of the behavioral penalty. The amount by which the penalty count exceeds the threshold is squared and multiplied by this weight. The
+    /// weight must not be positive.
+    /// </summary>
     public double BehaviourWeight { get; init; } = -10;
 
     /// <summary>P7: the behavioral penalty count that is tolerated before the score is affected.</summary>
@@ -77,7 +86,10 @@ public sealed record PeerScoreParameters
     internal TopicScoreParameters ForTopic(string topic) => Topics.TryGetValue(topic, out var configured) ? configured : DefaultTopic;
 }
 
-/// <summary>The P1 to P4 score parameters of one topic. The defaults match js-libp2p's for a configured topic. A weight of 0 disables a component.</summary>
+/// <summary>
+/// The score parameters (P1 to P4) of one topic. The defaults are those that js-libp2p uses for an explicitly configured topic. A weight of 0 disables the
+/// corresponding score component.
+/// </summary>
 public sealed record TopicScoreParameters
 {
     /// <summary>Parameters that enable only P4 (invalid messages), at full weight.</summary>
@@ -112,7 +124,10 @@ public sealed record TopicScoreParameters
     /// <summary>P2: the maximum number of first deliveries that count.</summary>
     public double FirstDeliveriesCap { get; init; } = 2000;
 
-    /// <summary>P3: the weight of a mesh peer's squared delivery deficit. Must not be positive.</summary>
+    /// <summary>
+    /// P3: the weight of the penalty for a mesh peer that delivers fewer messages than expected. The penalty is the square of the shortfall. The weight must
+    /// not be positive.
+    /// </summary>
     public double MeshDeliveriesWeight { get; init; } = -1;
 
     /// <summary>P3: the decay factor per decay interval.</summary>
@@ -127,10 +142,12 @@ public sealed record TopicScoreParameters
     /// <summary>P3: the time after a message is accepted during which a duplicate still counts as a mesh delivery.</summary>
     public TimeSpan MeshDeliveriesWindow { get; init; } = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>P3: the time in the mesh before the delivery threshold applies.</summary>
+    /// <summary>P3: how long a peer must be in the mesh before it can be penalized for delivering too few messages.</summary>
     public TimeSpan MeshDeliveriesActivation { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>P3b: the weight of the delivery deficits that a peer had when it left the mesh. Must not be positive.</summary>
+    /// <summary>
+    /// P3b: the weight of the penalty for a peer that left the mesh after delivering fewer messages than expected. The weight must not be positive.
+    /// </summary>
     public double MeshFailureWeight { get; init; } = -1;
 
     /// <summary>P3b: the decay factor per decay interval.</summary>

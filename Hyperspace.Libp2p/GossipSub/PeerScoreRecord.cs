@@ -34,7 +34,7 @@ internal sealed class PeerScoreRecord(PeerScore owner, PeerId peer)
     /// <summary>The P1 to P4 counters by topic, or null if there are none.</summary>
     public Dictionary<string, TopicCounters>? Topics { get; set; }
 
-    /// <summary>P6: the addresses that the peer is counted under.</summary>
+    /// <summary>P6: the peer's IP addresses, as counted for the IP colocation penalty.</summary>
     public HashSet<IPAddress>? Addresses { get; set; }
 
     /// <summary>The time at which the peer disconnected, or null while it is connected.</summary>
@@ -58,22 +58,24 @@ internal sealed class TopicCounters(TopicScoreParameters parameters)
     /// <summary>P1: the time in the mesh in milliseconds, as of the last decay.</summary>
     public long TimeInMesh { get; set; }
 
-    /// <summary>Whether P3 applies, which is the case once the peer has been in the mesh for longer than the activation time.</summary>
+    /// <summary>Whether the peer has been in the mesh long enough to be penalized for delivering too few messages (P3).</summary>
     public bool MeshActive { get; set; }
 
-    /// <summary>P2: the first message deliveries counter.</summary>
+    /// <summary>P2: the decaying count of messages that the peer was the first to deliver.</summary>
     public double FirstDeliveries { get; set; }
 
-    /// <summary>P3: the mesh message deliveries counter.</summary>
+    /// <summary>P3: the decaying count of messages that the peer delivered in time while it was in the mesh.</summary>
     public double MeshDeliveries { get; set; }
 
-    /// <summary>P3b: the sum of the squared delivery deficits.</summary>
+    /// <summary>P3b: the penalty for leaving the mesh after delivering too few messages. It is the sum of the squared shortfalls.</summary>
     public double MeshFailure { get; set; }
 
     /// <summary>P4: the invalid messages counter.</summary>
     public double InvalidMessages { get; set; }
 
-    /// <summary>P3: the number of deliveries by which an active mesh peer is below the threshold.</summary>
+    /// <summary>
+    /// P3: the number of messages by which the peer falls short of the expected deliveries, or 0 if the peer is not yet expected to deliver any.
+    /// </summary>
     public double Deficit => MeshActive ? Math.Max(0, Parameters.MeshDeliveriesThreshold - MeshDeliveries) : 0;
 
     public bool IsEmpty => !InMesh && FirstDeliveries == 0 && MeshDeliveries == 0 && MeshFailure == 0 && InvalidMessages == 0;

@@ -29,7 +29,9 @@ internal sealed class PeerState(PeerId peer, GossipSubVersion version, bool outb
     /// <summary>The number of message ids requested from the peer in this heartbeat.</summary>
     public int IWantIdCount { get; set; }
 
-    /// <summary>The messages for which the peer sent IDONTWANT, with the heartbeat in which each IDONTWANT arrived, or null if there are none.</summary>
+    /// <summary>
+    /// The messages for which the peer sent IDONTWANT, or null if there are none. Each entry records the heartbeat in which the IDONTWANT arrived.
+    /// </summary>
     public Dictionary<MessageKey, long>? Unwanted { get; set; }
 
     /// <summary>The number of IDONTWANT ids received from the peer in this heartbeat.</summary>
@@ -57,16 +59,18 @@ internal sealed class TopicState(string name)
     /// <summary>The subscribers that receive every message without being in the mesh: floodsub peers and direct peers.</summary>
     public List<PeerState>? FloodPeers { get; set; }
 
-    /// <summary>The peers that received gossip in the current round. A round ends when every candidate has received gossip.</summary>
+    /// <summary>The peers that have had their turn to receive IHAVE gossip. The set is cleared once every eligible peer has had a turn.</summary>
     public HashSet<PeerState> Gossiped { get; } = [];
 
-    /// <summary>The recipients of messages that this peer publishes without subscribing, or null if there is no fanout.</summary>
+    /// <summary>The peers that receive this peer's messages when it publishes to the topic without subscribing, or null if none have been selected.</summary>
     public List<PeerState>? Fanout { get; set; }
 
     /// <summary>The time at which this peer last published to the fanout.</summary>
     public long LastPublish { get; set; }
 
-    /// <summary>The end of each peer's backoff, before which neither side may graft. Entries outlive the peer's connection.</summary>
+    /// <summary>
+    /// The time at which each peer's backoff ends. Until then, neither side may send a GRAFT. An entry is kept even after the peer disconnects.
+    /// </summary>
     public Dictionary<PeerId, long>? Backoffs { get; set; }
 
     public bool IsUnused => !Joined && Fanout is null && Subscribers.Count == 0 && Backoffs is null;

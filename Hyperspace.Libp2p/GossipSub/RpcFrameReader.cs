@@ -4,7 +4,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Splits a stream into uvarint length-prefixed frames. The buffer grows with the bytes received, never with the length that a prefix declares.
+/// Splits a stream into frames that have a uvarint length prefix. The buffer grows only as bytes arrive, so a large declared length does not cause a large
+/// allocation.
 /// </summary>
 internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDisposable
 {
@@ -35,7 +36,7 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDi
         }
     }
 
-    /// <summary>Reads another frame if one is already buffered. The frame is valid for as long as the previous frame.</summary>
+    /// <summary>Reads another frame if one is already buffered. Frames returned earlier stay valid, and this frame stays valid as long as they do.</summary>
     /// <exception cref="InvalidDataException">The length prefix is invalid or exceeds the limit.</exception>
     public bool TryRead(out ReadOnlyMemory<byte> frame) => TryParseFrame(out frame);
 

@@ -22,9 +22,9 @@ internal enum Authenticity : byte
 }
 
 /// <summary>
-/// A signed pubsub message <c>{from=1, data=2, seqno=3, topic=4, signature=5, key=6}</c>, stored in wire format so that it can be verified and forwarded
-/// without re-encoding. The message is immutable except for the cached verification result and id, which every thread computes identically. Thousands of
-/// simulated routers can therefore share one instance.
+/// A signed pubsub message: <c>{from=1, data=2, seqno=3, topic=4, signature=5, key=6}</c>. It is stored in wire format so that it can be verified and forwarded
+/// without re-encoding. Only the cached id and verification result can change, and every thread computes the same values for them. Thousands of simulated
+/// routers can therefore share one instance.
 /// </summary>
 internal sealed class SignedMessage
 {
@@ -78,7 +78,9 @@ internal sealed class SignedMessage
     /// <summary>The topic.</summary>
     public string Topic { get; }
 
-    /// <summary>The message's cache key. Not meaningful if parsing set <see cref="Authenticity"/> to Invalid or Unsupported.</summary>
+    /// <summary>
+    /// The key under which the message is cached. Do not use it if <see cref="Authenticity"/> was already Invalid or Unsupported after parsing.
+    /// </summary>
     public MessageKey Key { get; }
 
     /// <summary>The verification status of the signature.</summary>
@@ -138,8 +140,8 @@ internal sealed class SignedMessage
     }
 
     /// <summary>
-    /// Parses a message, or returns null if the bytes are not valid protobuf. A message that fails StrictSign's structural checks is returned as
-    /// <see cref="Authenticity.Invalid"/>, so that the sender can be penalized.
+    /// Parses a message, or returns null if the bytes are not valid protobuf. If a field required by StrictSign is missing or malformed, the message is still
+    /// returned so that the sender can be penalized. Its status is then <see cref="Authenticity.Invalid"/>.
     /// </summary>
     public static SignedMessage? Parse(
         ReadOnlySpan<byte> encoded,

@@ -40,12 +40,12 @@ internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeP
         }
     }
 
-    /// <summary>Waits for a free asynchronous validation slot.</summary>
+    /// <summary>Waits until the concurrency limit allows another asynchronous validation, and reserves a slot for it.</summary>
     public Task AcquireSlotAsync(CancellationToken cancellationToken) => _slots.WaitAsync(cancellationToken);
 
     /// <summary>
-    /// Runs the topic's validator in a slot acquired with <see cref="AcquireSlotAsync"/>. Returns <see cref="Validation.Ignore"/> on timeout. The slot is
-    /// released only when the validator finishes, so validators that ignore cancellation cannot accumulate.
+    /// Runs the topic's validator, using a slot reserved with <see cref="AcquireSlotAsync"/>. Returns <see cref="Validation.Ignore"/> on timeout. Even after a
+    /// timeout, the slot stays reserved until the validator finishes. Validators that ignore cancellation therefore cannot pile up.
     /// </summary>
     public async Task<Validation> ValidateAsync(PubSubMessage message, CancellationToken cancellationToken)
     {

@@ -86,7 +86,9 @@ internal sealed record IdentifyMessage(
         };
     }
 
-    /// <summary>Returns the addresses in a signed peer record, or null unless <paramref name="peer"/> is both its signer and its subject.</summary>
+    /// <summary>
+    /// Returns the addresses in a signed peer record. Returns null if the record was not signed by <paramref name="peer"/> or describes a different peer.
+    /// </summary>
     public static IReadOnlyList<Multiaddr>? ReadRecord(ReadOnlySpan<byte> envelope, PeerId peer) =>
         OpenPeerRecord(envelope, peer) is { } record
             ? [.. record.Addresses.Take(SwitchLimits.MaxIdentifyAddresses).Select(a => ReadAddress(a.Multiaddr)).OfType<Multiaddr>()]

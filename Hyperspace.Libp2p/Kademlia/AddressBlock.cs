@@ -5,8 +5,8 @@ using System.Net.Sockets;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// An IPv4 /16 or IPv6 /32 block, in which one operator can easily control many addresses. Loopback, private and link-local addresses belong to no block,
-/// because an entire network may share a few of them.
+/// An IPv4 /16 or IPv6 /32 address block. One operator can easily control many addresses within such a block. Loopback, private and link-local addresses are
+/// not assigned to a block, because all peers of a network may share a few such addresses.
 /// </summary>
 /// <param name="Prefix">The leading 16 or 32 bits.</param>
 /// <param name="Family">The IP version: 4 or 6.</param>

@@ -12,7 +12,9 @@ internal readonly record struct DhtKey(ulong A, ulong B, ulong C, ulong D) : ICo
     /// <summary>The key length, in bits.</summary>
     public const int Bits = 256;
 
-    /// <summary>Returns the DHT key of a record key, provider key or peer id multihash, which is its SHA-256 (libp2p/specs kad-dht).</summary>
+    /// <summary>
+    /// Returns the DHT key for a record key, a provider key or a peer id multihash. The DHT key is the SHA-256 hash of those bytes (libp2p/specs kad-dht).
+    /// </summary>
     public static DhtKey From(ReadOnlySpan<byte> bytes)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];

@@ -18,30 +18,33 @@ public static class KademliaLimits
     /// <summary>The timeout for a whole query.</summary>
     public static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(180);
 
-    /// <summary>The maximum time that a peer may leave a request stream idle or a response unread.</summary>
+    /// <summary>The maximum time that a peer may leave a request stream idle, or may take to read a response.</summary>
     public static readonly TimeSpan StreamIdleTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>
-    /// The maximum number of routing table peers from one IPv4 /16 or IPv6 /32, so that an attacker with one network cannot eclipse a key. Loopback, private
-    /// and link-local addresses are exempt (ADR-0013).
+    /// The maximum number of peers from one IPv4 /16 or IPv6 /32 in the routing table. This prevents an attacker with one network from controlling all peers
+    /// closest to a key (an eclipse attack). Loopback, private and link-local addresses are exempt (ADR-0013).
     /// </summary>
     public const int MaxPeersPerIpGroup = 3;
 
     /// <summary>The maximum number of peers from one IPv4 /16 or IPv6 /32 in one routing table bucket.</summary>
     public const int MaxPeersPerIpGroupPerBucket = 2;
 
-    /// <summary>The number of invalid records that a peer may return before it is banned. An honest peer may have accepted a few invalid records.</summary>
+    /// <summary>
+    /// The number of invalid records that a peer may return before it is banned. A few are tolerated because an honest peer may have stored some invalid
+    /// records.
+    /// </summary>
     public const int MaxOffenses = 4;
 
     /// <summary>
-    /// The maximum number of requests served per peer per minute, which is also the burst size. This is many times the rate that queries need. A request over
-    /// the limit resets its stream.
+    /// The maximum number of requests served per peer per minute, which is also the burst size. Normal queries need only a small fraction of this rate. If a
+    /// request exceeds the limit, its stream is reset.
     /// </summary>
     public const int RequestsPerMinutePerPeer = 6000;
 
     /// <summary>
-    /// The maximum number of records and provider announcements processed per peer per minute, which is also the burst size. Each may require a signature
-    /// check.
+    /// The maximum number of records and provider announcements processed per peer per minute, which is also the burst size. They are limited because each one
+    /// may require a signature check.
     /// </summary>
     public const int WritesPerMinutePerPeer = 1200;
 
@@ -54,7 +57,7 @@ public static class KademliaLimits
     /// <summary>The maximum key length, in bytes.</summary>
     public const int MaxKeyBytes = 512;
 
-    /// <summary>The maximum number of records stored for other peers. The records farthest from this peer are evicted first.</summary>
+    /// <summary>The maximum number of records stored for other peers. The records whose keys are farthest from this peer's key are evicted first.</summary>
     public const int MaxRecords = 16 * 1024;
 
     /// <summary>The maximum total size of the records stored for other peers, in bytes.</summary>
@@ -86,6 +89,8 @@ public static class KademliaLimits
     /// <summary>The maximum number of peers tracked by the rate limiter. At the limit, requests from untracked peers are rejected.</summary>
     public const int MaxRateLimitedPeers = 16 * 1024;
 
-    /// <summary>The maximum number of peers whose offenses are tracked. The peer whose latest offense is oldest is evicted first.</summary>
+    /// <summary>
+    /// The maximum number of peers tracked for having returned invalid records. At the limit, the peer that has gone longest without an offense is evicted.
+    /// </summary>
     public const int MaxOffenders = 1024;
 }

@@ -9,8 +9,8 @@ internal sealed record LookupReply(PeerId Peer, Wire.Message Message, IReadOnlyL
 internal sealed record LookupResult(IReadOnlyList<PeerId> Closest, QueryEndReason End, int Requests, int Hops);
 
 /// <summary>
-/// Runs one <see cref="KademliaQuery"/>. Executes the query's effects as requests, and feeds responses and timer ticks back as events. The query and all
-/// callbacks run in a single loop.
+/// Performs the I/O for one <see cref="KademliaQuery"/> state machine. It sends the requests that the query asks for, and passes responses and timer ticks back
+/// to the query. The query and all callbacks run in a single loop.
 /// </summary>
 /// <param name="query">The query, not yet started.</param>
 /// <param name="sendRequest">

@@ -6,9 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Refreshes the routing table and republishes this peer's announcements. Runs a self-lookup when the first peer is added and at every refresh, runs lookups in
-/// occupied buckets, and pings stale peers. Announcements are republished when they are due or too few peers accepted them. Saved peers are verified at
-/// startup, and the table is saved after each round.
+/// Keeps the routing table up to date and republishes this peer's announcements. This peer looks up its own key when the first peer is added and at every
+/// refresh. A periodic refresh also looks up a key in each non-empty bucket and pings peers that have not been seen recently. An announcement is republished
+/// when it is due, or if too few peers accepted it. The routing table is saved after each refresh, and the saved peers are verified at startup.
 /// </summary>
 internal sealed class KademliaMaintenance(
     KademliaNode node,
@@ -19,7 +19,10 @@ internal sealed class KademliaMaintenance(
     ILogger logger
 )
 {
-    /// <summary>The longest common prefix length whose bucket is refreshed. Deeper buckets are almost empty, and finding a key in them is expensive.</summary>
+    /// <summary>
+    /// The index of the last bucket that is refreshed. A bucket's index is the number of leading bits that its keys share with this peer's key. Later buckets
+    /// are almost empty, and generating a random key that falls into them is expensive.
+    /// </summary>
     private const int MaxRefreshedPrefix = 12;
 
     private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
@@ -47,7 +50,9 @@ internal sealed class KademliaMaintenance(
     public Task<int> AnnounceProviderAsync(ReadOnlyMemory<byte> multihash, CancellationToken cancellationToken) =>
         AnnounceAsync(new Announcement(multihash.ToArray(), IsRecord: false), cancellationToken);
 
-    /// <summary>Puts a locally stored record to the closest peers, and republishes it periodically. Returns the number of peers that accepted it.</summary>
+    /// <summary>
+    /// Sends a locally stored record to the peers closest to its key, and republishes the record periodically. Returns the number of peers that accepted it.
+    /// </summary>
     public Task<int> AnnounceRecordAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken) =>
         AnnounceAsync(new Announcement(key.ToArray(), IsRecord: true), cancellationToken);
 
@@ -60,7 +65,7 @@ internal sealed class KademliaMaintenance(
         }
     }
 
-    /// <summary>Puts a record, in the background, to peers that store an outdated version (entry correction).</summary>
+    /// <summary>Sends a record to the peers that store an outdated version of it (Kademlia's entry correction). Runs in the background.</summary>
     public void UpdateStalePeers(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, IReadOnlyList<PeerId> stale)
     {
         if (stale.Count > 0)
@@ -119,7 +124,10 @@ internal sealed class KademliaMaintenance(
         }
     }
 
-    /// <summary>Saves the routing table unless it is empty. A peer that lost all its contacts needs the previously saved peers to reconnect.</summary>
+    /// <summary>
+    /// Saves the routing table unless it is empty. An empty table is not saved because a peer that has lost all its contacts needs the previously saved peers
+    /// to reconnect.
+    /// </summary>
     public async Task SaveAsync()
     {
         if (store is null || node.GetKnownPeers(RoutingTableSnapshot.MaxPeers) is not { Count: > 0 } peers)

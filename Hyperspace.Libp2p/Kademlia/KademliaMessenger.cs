@@ -21,8 +21,9 @@ internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options
         ExchangeAsync(peer, request.ToLengthPrefixed(), cancellationToken);
 
     /// <summary>
-    /// Sends a one-way message, followed by a ping on the same stream. Requests are served in order and a rejected request ends the stream, so the ping
-    /// response confirms that the message was accepted. The way the stream ends cannot confirm this, because js-libp2p resets it in both cases.
+    /// Sends a message that has no response, followed by a ping on the same stream. The remote peer handles requests in order and ends the stream if it rejects
+    /// one. A response to the ping therefore confirms that the message was accepted. Waiting for the stream to close would not confirm this, because js-libp2p
+    /// resets the stream whether or not it accepts the message.
     /// </summary>
     /// <exception cref="OperationCanceledException">The caller's token was canceled.</exception>
     public Task<KademliaRequestResult> SendAsync(PeerId peer, Message message, CancellationToken cancellationToken) =>

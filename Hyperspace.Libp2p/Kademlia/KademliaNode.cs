@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>Guards the <see cref="KademliaServer"/> state with a lock, and sends the requests whose results update the routing table.</summary>
+/// <summary>
+/// Provides thread-safe access to the <see cref="KademliaServer"/> state. It also sends requests to other peers and updates the routing table with the results.
+/// </summary>
 internal sealed class KademliaNode : IAsyncDisposable
 {
     private const int MaxPings = 4;
@@ -47,7 +49,8 @@ internal sealed class KademliaNode : IAsyncDisposable
     public IReadOnlyList<Multiaddr> GetAddresses(PeerId peer) => peer == Self ? _switch.ListenAddresses : _switch.Find(peer)?.Addresses ?? [];
 
     /// <summary>
-    /// Runs a function on the server state under the lock. The function must return quickly and may call out only to validators and <see cref="ISwitch.Find"/>.
+    /// Runs a function on the server state while holding the lock. The function must return quickly. The only external code that it may call is a record
+    /// validator or <see cref="ISwitch.Find"/>.
     /// </summary>
     public T WithLock<T>(Func<KademliaServer, T> action)
     {
@@ -99,7 +102,10 @@ internal sealed class KademliaNode : IAsyncDisposable
         return first;
     }
 
-    /// <summary>Returns the initial peers for a query: the closest peers in the routing table, topped up with connected DHT server peers.</summary>
+    /// <summary>
+    /// Returns the peers that a query starts with: the routing table peers closest to the key. If there are too few, connected peers that run in DHT server
+    /// mode are added.
+    /// </summary>
     public IReadOnlyList<PeerId> GetSeedPeers(ReadOnlySpan<byte> key)
     {
         var target = DhtKey.From(key);
@@ -113,7 +119,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         return [.. closest.Concat(connected).Distinct().Take(_options.K)];
     }
 
-    /// <summary>Waits for a free query slot, then runs a query that sends the same request to every peer.</summary>
+    /// <summary>Runs a query that sends the same request to every peer that it contacts. Waits first if too many queries are running.</summary>
     /// <param name="key">The lookup target.</param>
     /// <param name="request">The request to send to each peer.</param>
     /// <param name="isValid">
@@ -202,7 +208,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         return Task.WhenAll(stale.Select(e => ProbeAsync(e.Peer)));
     }
 
-    /// <summary>Returns routing table peers with their addresses, most recently useful first.</summary>
+    /// <summary>Returns the peers in the routing table with their addresses. The peers that most recently gave a useful response come first.</summary>
     public IReadOnlyList<PeerAddresses> GetKnownPeers(int max) =>
         [
             .. WithLock(s => s.Table.Entries.ToList())

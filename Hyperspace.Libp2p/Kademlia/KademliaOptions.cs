@@ -12,7 +12,7 @@ public enum KademliaMode
     Client,
 }
 
-/// <summary>Options and limits for <see cref="KademliaService"/>. The defaults match libp2p's where it defines one.</summary>
+/// <summary>Options and limits for <see cref="KademliaService"/>. Where libp2p defines a default, the same value is used.</summary>
 public sealed record KademliaOptions
 {
     /// <summary>The protocol id. Peers with different protocol ids form separate DHTs.</summary>
@@ -37,8 +37,8 @@ public sealed record KademliaOptions
     public int Alpha { get; init; } = 10;
 
     /// <summary>
-    /// d: the number of disjoint paths per query, so that a malicious peer on one path cannot misdirect the query (ADR-0013). A value of 1 gives standard
-    /// Kademlia.
+    /// d: the number of independent search paths per query. The paths query different peers, so a malicious peer on one path cannot misdirect the whole query
+    /// (ADR-0013). A value of 1 gives standard Kademlia.
     /// </summary>
     public int DisjointPaths { get; init; } = 3;
 
@@ -48,7 +48,7 @@ public sealed record KademliaOptions
     /// <inheritdoc cref="KademliaLimits.MaxConcurrentRequests"/>
     public int MaxConcurrentRequests { get; init; } = KademliaLimits.MaxConcurrentRequests;
 
-    /// <summary>The maximum idle time after which a stream can still be reused for a request. js-libp2p closes idle streams after 10 s.</summary>
+    /// <summary>How long an idle stream remains available for reuse by another request. js-libp2p closes idle streams after 10 s.</summary>
     public TimeSpan StreamReuseTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc cref="KademliaLimits.MaxIdleStreams"/>
@@ -60,16 +60,16 @@ public sealed record KademliaOptions
     /// <inheritdoc cref="KademliaLimits.QueryTimeout"/>
     public TimeSpan QueryTimeout { get; init; } = KademliaLimits.QueryTimeout;
 
-    /// <summary>The time for which a value or address query continues to look for a better result after the first one.</summary>
+    /// <summary>How long a query for a value or a peer's addresses keeps looking for a better result after it finds the first one.</summary>
     public TimeSpan ResultGracePeriod { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The number of values from distinct peers after which a value query ends.</summary>
+    /// <summary>The number of peers that must return a value for a value query to end early.</summary>
     public int Quorum { get; init; } = 16;
 
     /// <summary>The interval between routing table refreshes.</summary>
     public TimeSpan RefreshInterval { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The interval at which this peer republishes its provider records and the records that it put.</summary>
+    /// <summary>The interval at which this peer republishes its own records and provider records.</summary>
     public TimeSpan RepublishInterval { get; init; } = TimeSpan.FromHours(22);
 
     /// <summary>The time for which a provider record is stored after its announcement.</summary>
@@ -82,7 +82,8 @@ public sealed record KademliaOptions
     public TimeSpan StreamIdleTimeout { get; init; } = KademliaLimits.StreamIdleTimeout;
 
     /// <summary>
-    /// The time since a routing table peer was last seen after which it is pinged to check that it is alive, for example when its bucket is full.
+    /// How long a peer in the routing table may go unseen before it is considered questionable. A questionable peer is pinged to check that it is alive, for
+    /// example when its bucket is full.
     /// </summary>
     public TimeSpan QuestionableAfter { get; init; } = TimeSpan.FromMinutes(10);
 
@@ -95,7 +96,9 @@ public sealed record KademliaOptions
     /// <inheritdoc cref="KademliaLimits.MaxOffenses"/>
     public int MaxOffenses { get; init; } = KademliaLimits.MaxOffenses;
 
-    /// <summary>The time for which a peer stays banned after its latest offense. Offenses also expire after this time.</summary>
+    /// <summary>
+    /// How long a peer stays banned after it last returned an invalid record. The peer's count of invalid records also expires after this time.
+    /// </summary>
     public TimeSpan BanDuration { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <inheritdoc cref="KademliaLimits.RequestsPerMinutePerPeer"/>

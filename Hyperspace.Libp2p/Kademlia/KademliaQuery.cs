@@ -42,21 +42,23 @@ internal enum QueryEndReason
     TimedOut,
 }
 
-/// <summary>The limits of a query. The defaults match libp2p's where it defines one.</summary>
+/// <summary>The limits of a query. Where libp2p defines a default, the same value is used.</summary>
 internal sealed record QueryLimits
 {
     public int K { get; init; } = 20;
 
     public int Alpha { get; init; } = 10;
 
-    /// <summary>d: the number of disjoint paths, which share no peer (Baumgart, Mies: S/Kademlia, 2007).</summary>
+    /// <summary>d: the number of independent search paths. No peer is queried by more than one path (Baumgart, Mies: S/Kademlia, 2007).</summary>
     public int DisjointPaths { get; init; } = 3;
 
     public TimeSpan RpcTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     public TimeSpan QueryTimeout { get; init; } = TimeSpan.FromSeconds(180);
 
-    /// <summary>The maximum number of requests, divided equally among the paths, so that fake peers cannot prolong the query indefinitely.</summary>
+    /// <summary>
+    /// The maximum number of requests per query, divided equally among its search paths. The limit prevents fake peers from prolonging the query indefinitely.
+    /// </summary>
     public int MaxRequests { get; init; } = 256;
 
     /// <summary>The maximum number of candidate peers, divided equally among the paths.</summary>
@@ -64,10 +66,10 @@ internal sealed record QueryLimits
 }
 
 /// <summary>
-/// Kademlia's iterative lookup over disjoint paths, implemented as a state machine without I/O. Each path starts with a share of the closest known peers and
-/// continues only with peers from its own responses, so a malicious peer on one path cannot misdirect the other paths. Each peer is queried at most once, and
-/// its response or failure counts for every path that lists it. At most alpha requests are in flight across all paths. The query always terminates because
-/// requests, peers and time are bounded. This type is not thread-safe.
+/// The state machine for an iterative Kademlia lookup along several independent paths. It does no I/O. The closest known peers are divided among the paths.
+/// Each path then continues only with peers named in the responses that it receives. A malicious peer on one path therefore cannot misdirect the other paths.
+/// Each peer is queried at most once. If several paths have the same peer as a candidate, its response or failure counts for all of them. At most alpha
+/// requests are in flight across all paths. The query always terminates because requests, peers and time are limited. This type is not thread-safe.
 /// </summary>
 internal sealed class KademliaQuery
 {
@@ -95,14 +97,16 @@ internal sealed class KademliaQuery
     /// <summary>The number of requests sent.</summary>
     public int Requests { get; private set; }
 
-    /// <summary>The maximum number of hops to a peer in <see cref="Closest"/>, or 0 if all of them were seed peers.</summary>
+    /// <summary>
+    /// The largest number of hops needed to reach a peer in <see cref="Closest"/>, or 0 if all of those peers were known when the query started.
+    /// </summary>
     public int Hops => GetClosestResponders().Select(c => c.Hops).DefaultIfEmpty().Max();
 
-    /// <summary>The deadline for the next <see cref="QueryEvent.Tick"/>.</summary>
+    /// <summary>The time by which the caller must deliver the next <see cref="QueryEvent.Tick"/> event.</summary>
     public DateTimeOffset NextTick =>
         _waiting.First is { } first && first.Value.QueriedAt + _limits.RpcTimeout < _deadline ? first.Value.QueriedAt + _limits.RpcTimeout : _deadline;
 
-    /// <summary>Starts the query, assigning the seed peers to the paths round-robin, closest first.</summary>
+    /// <summary>Starts the query. The initial peers are sorted by distance, closest first, and assigned to the search paths in turn.</summary>
     public IReadOnlyList<QueryEffect> Start(IEnumerable<PeerId> seeds, DateTimeOffset now)
     {
         var nearest = seeds.Where(p => p != _self).Distinct().OrderBy(p => DhtKey.From(p).DistanceTo(_target)).ToList();

@@ -18,8 +18,8 @@ internal readonly record struct ServerReply(Message? Reply, string? Refusal)
 }
 
 /// <summary>
-/// Holds a peer's DHT state and computes the response to each request: (message, sender, now) → reply. This type does no I/O, reads no clock and is not
-/// thread-safe.
+/// Holds a peer's DHT state and computes the reply to each request from the message, its sender and the current time. This type does no I/O, reads no clock and
+/// is not thread-safe.
 /// </summary>
 /// <param name="self">This peer's id.</param>
 /// <param name="options">The limits and validators.</param>
@@ -88,8 +88,8 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     }
 
     /// <summary>
-    /// Stores a value unless it is rejected or the stored value is better. <paramref name="source"/> is the peer that put the value, or null for this peer.
-    /// Returns the value now stored, or the reason for the rejection.
+    /// Stores a value, unless the value is rejected or a better one is already stored for the key. <paramref name="source"/> is the peer that sent the value,
+    /// or null if the value comes from this peer. Returns the value that is now stored, or the reason for the rejection.
     /// </summary>
     public (ReadOnlyMemory<byte> Held, string? Refusal) Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PeerId? source, DateTimeOffset now)
     {
@@ -123,8 +123,8 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     }
 
     /// <summary>
-    /// Returns the record stored under a key, or null if there is none. The record is validated again and removed if invalid, because some records have their
-    /// own expiry.
+    /// Returns the record stored under a key, or null if there is none. Some records contain their own expiry time, so the record is validated again and
+    /// removed if it is no longer valid.
     /// </summary>
     public (ReadOnlyMemory<byte> Value, DateTimeOffset ReceivedAt)? GetStoredRecord(ReadOnlySpan<byte> key, DateTimeOffset now)
     {

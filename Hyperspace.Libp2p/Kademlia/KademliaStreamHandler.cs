@@ -6,10 +6,10 @@ namespace Hyperspace.Libp2p.Kademlia;
 /// <summary>Handles inbound Kademlia streams. Requests on a stream are processed sequentially until the stream closes, fails or becomes idle.</summary>
 internal sealed class KademliaStreamHandler(KademliaNode node, KademliaOptions options, TimeProvider time, ILogger logger)
 {
-    /// <summary>Whether requests are served. In client mode, each open stream is reset at its next request.</summary>
+    /// <summary>Whether this peer serves requests. If false (client mode), a stream that is still open is reset when its next request arrives.</summary>
     public bool IsServing { get; set; }
 
-    /// <summary>Handles one stream. The stream is reset if a request is malformed or rejected, or if a response is not read.</summary>
+    /// <summary>Handles one stream. The stream is reset if a request is malformed or rejected, or if the remote peer does not read a response.</summary>
     public async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         while (true)

@@ -1,8 +1,9 @@
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Tracks peers that returned invalid records and temporarily bans repeat offenders. A single invalid record may just be an outdated record from an honest
-/// peer. At capacity, the peer whose latest offense is oldest is evicted. The caller supplies the time. This type is not thread-safe.
+/// Tracks peers that returned invalid records, and temporarily bans those that do so repeatedly. One invalid record does not cause a ban, because an honest
+/// peer may simply hold an outdated record. When the tracker is full, the peer that has gone longest without an offense is evicted. The caller supplies the
+/// time. This type is not thread-safe.
 /// </summary>
 /// <param name="maxOffenses">The number of offenses allowed before a ban. The count resets after a gap of at least the ban duration.</param>
 /// <param name="banDuration">The time after a peer's latest offense at which its ban ends and its offenses expire.</param>

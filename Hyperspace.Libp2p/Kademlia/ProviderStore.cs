@@ -3,8 +3,9 @@ using Hyperspace.Libp2p.ContentRouting;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Stores provider records, with limits on keys, providers per key and keys per provider. When there are too many keys, the keys farthest from this peer are
-/// evicted. When a key or provider has too many entries, the oldest is evicted. The caller supplies the time. This type is not thread-safe.
+/// Stores provider records. The store limits the number of keys, the providers per key and the keys per provider. When there are too many keys, those farthest
+/// from this peer's key are evicted. When one key or one provider has too many records, its oldest record is evicted. The caller supplies the time. This type
+/// is not thread-safe.
 /// </summary>
 internal sealed class ProviderStore(DhtKey self, int maxKeys, int maxProvidersPerKey, int maxKeysPerProvider, TimeSpan timeToLive)
 {

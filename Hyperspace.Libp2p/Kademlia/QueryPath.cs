@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>A peer that a query has contacted or may contact. All paths that list the peer share one instance.</summary>
+/// <summary>A peer that a query has contacted or may contact. If several search paths discover the same peer, they share one instance.</summary>
 internal sealed class QueryCandidate(PeerId peer)
 {
     public PeerId Peer { get; } = peer;
@@ -33,8 +33,8 @@ internal enum QueryCandidateState
 }
 
 /// <summary>
-/// One of a query's disjoint paths: the candidates from its own responses, closest first. The path is complete when its k closest candidates that have not
-/// failed have responded, regardless of which path queried them.
+/// One of a query's independent search paths. It holds the candidate peers that this path has discovered, closest to the target first. The path is complete
+/// when its k closest candidates have responded, not counting candidates that failed. A response counts even if another path sent the request.
 /// </summary>
 /// <param name="k">The number of closest candidates that must respond.</param>
 /// <param name="maxPeers">The maximum number of candidates. The farthest unqueried candidate is evicted first.</param>

@@ -33,17 +33,17 @@ internal sealed record RoutingTableLimits
     /// <summary>The number of consecutive failed requests after which a peer is removed.</summary>
     public int MaxFailures { get; init; } = 3;
 
-    /// <summary>The maximum number of peers from one IP group in the table, including the replacement caches.</summary>
+    /// <summary>The maximum number of peers from one IP address block in the table. Peers waiting in the buckets' replacement caches also count.</summary>
     public int MaxPerIpGroup { get; init; } = 3;
 
-    /// <summary>The maximum number of peers from one IP group in one bucket, including its replacement cache.</summary>
+    /// <summary>The maximum number of peers from one IP address block in one bucket. Peers waiting in the bucket's replacement cache also count.</summary>
     public int MaxPerIpGroupPerBucket { get; init; } = 2;
 }
 
 /// <summary>
-/// An immutable Kademlia routing table. Bucket i holds at most k peers that share exactly i leading bits with this peer. Peers stay in their bucket while they
-/// respond, because long-lived peers tend to stay online (Maymounkov, Mazières 2002, section 2.2). New peers for a full bucket go to a replacement cache, and
-/// the newest is promoted when a peer is removed.
+/// An immutable Kademlia routing table. Bucket i holds up to k peers whose keys share exactly i leading bits with this peer's key. A peer stays in its bucket
+/// as long as it responds, because long-lived peers tend to stay online (Maymounkov, Mazières 2002, section 2.2). If a bucket is full, new peers wait in its
+/// replacement cache. When a peer is removed, the newest waiting peer takes its place.
 /// </summary>
 internal sealed class RoutingTable
 {
@@ -67,7 +67,9 @@ internal sealed class RoutingTable
     /// <summary>All entries in the table, from the farthest bucket to the closest.</summary>
     public IEnumerable<RoutingEntry> Entries => _buckets.SelectMany(b => b.Live);
 
-    /// <summary>The common prefix lengths of the non-empty buckets, in ascending order.</summary>
+    /// <summary>
+    /// The indexes of the non-empty buckets, in ascending order. A bucket's index is the number of leading bits that its keys share with this peer's key.
+    /// </summary>
     public IEnumerable<int> OccupiedBuckets => Enumerable.Range(0, _buckets.Length).Where(i => _buckets[i].Live.Length > 0);
 
     /// <summary>Returns whether the peer is in the table.</summary>
@@ -117,7 +119,7 @@ internal sealed class RoutingTable
         return new SeenResult(WithBucket(at, new Bucket(live, others.Add(entry)), 0), false, live.MinBy(e => e.LastSeen));
     }
 
-    /// <summary>Records that a peer's response contained closer peers.</summary>
+    /// <summary>Records that a peer gave a useful response, meaning one that listed peers closer to the target.</summary>
     public RoutingTable MarkUseful(PeerId peer, DateTimeOffset now)
     {
         var (at, index) = Find(peer);
@@ -126,7 +128,10 @@ internal sealed class RoutingTable
             : WithBucket(at, _buckets[at] with { Live = _buckets[at].Live.SetItem(index, _buckets[at].Live[index] with { LastUseful = now }) }, 0);
     }
 
-    /// <summary>Records that a peer did not respond. At the failure limit, the peer is removed and the newest replacement is promoted.</summary>
+    /// <summary>
+    /// Records that a peer did not respond. After too many consecutive failures, the peer is removed, and the newest peer in the bucket's replacement cache
+    /// takes its place.
+    /// </summary>
     public RoutingTable MarkFailed(PeerId peer)
     {
         var (at, index) = Find(peer);
@@ -140,7 +145,7 @@ internal sealed class RoutingTable
         return entry.Failures < _limits.MaxFailures ? WithBucket(at, new Bucket(live.SetItem(index, entry), replacements), 0) : Remove(peer);
     }
 
-    /// <summary>Returns a table without the peer, promoting the newest replacement.</summary>
+    /// <summary>Returns a table without the peer. The newest peer in the bucket's replacement cache takes its place.</summary>
     public RoutingTable Remove(PeerId peer)
     {
         var (at, index) = Find(peer);

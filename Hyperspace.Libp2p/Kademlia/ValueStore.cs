@@ -1,9 +1,9 @@
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Stores DHT records for other peers, with count and size limits in total and per source peer. When the store is full, the records farthest from this peer are
-/// evicted first, because other peers are closer to them. Records put by this peer are pinned: they are never evicted and do not count toward the limits. The
-/// caller supplies the time. This type is not thread-safe.
+/// Stores DHT records for other peers. The number and size of the records are limited, both in total and per sending peer. When the store is full, the records
+/// whose keys are farthest from this peer's key are evicted first, because other peers are closer to those keys. This peer's own records are pinned: they are
+/// never evicted and do not count toward the limits. The caller supplies the time. This type is not thread-safe.
 /// </summary>
 internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
 {
@@ -11,13 +11,16 @@ internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
     private readonly Usage _total = new();
     private readonly Dictionary<PeerId, Usage> _bySource = [];
 
-    /// <summary>The number of stored records, including pinned records.</summary>
+    /// <summary>The number of stored records, including this peer's own.</summary>
     public int Count => _entries.Count;
 
     /// <summary>The total size of the keys and values stored for other peers, in bytes.</summary>
     public long Bytes => _total.Bytes;
 
-    /// <summary>Adds or replaces a record. Returns false if the record was evicted immediately because of its distance.</summary>
+    /// <summary>
+    /// Adds or replaces a record. Returns false if a limit was exceeded and the new record was itself evicted, because its key is the farthest from this peer's
+    /// key.
+    /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="source">The peer that put the record, or null for this peer, whose records are pinned.</param>

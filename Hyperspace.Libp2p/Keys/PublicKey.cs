@@ -21,7 +21,10 @@ public sealed class PublicKey : IEquatable<PublicKey>
     /// <summary>The key's peer id, which is the identity multihash of its protobuf encoding.</summary>
     public PeerId PeerId => _peerId ??= PeerId.FromPublicKey(this);
 
-    /// <summary>Creates a public key from 32 raw Ed25519 bytes. If the bytes are not a point on the curve, no signature verifies with the key.</summary>
+    /// <summary>
+    /// Creates a public key from 32 raw Ed25519 bytes. If the bytes are not a point on the curve, the key is still created, but every signature check with it
+    /// fails.
+    /// </summary>
     /// <exception cref="FormatException">The key is not 32 bytes long.</exception>
     public static PublicKey FromRaw(ReadOnlySpan<byte> raw) => new(raw.ToArray(), Import(raw));
 

@@ -4,8 +4,8 @@ using System.Text;
 namespace Hyperspace.Libp2p.MulticastDns;
 
 /// <summary>
-/// Parses DNS messages (RFC 1035). Compression pointers must point backward, so parsing a name always terminates. Names are limited to 255 bytes, and messages
-/// to <see cref="MaxLength"/> bytes and <see cref="MaxEntries"/> entries.
+/// Parses DNS messages (RFC 1035). Compression pointers must point backward, so parsing a name always terminates. A name may be at most 255 bytes long. A
+/// message may have at most <see cref="MaxLength"/> bytes and <see cref="MaxEntries"/> entries.
 /// </summary>
 internal ref struct DnsReader
 {

@@ -3,7 +3,9 @@ namespace Hyperspace.Libp2p.MulticastDns;
 /// <summary>Resource limits for mDNS discovery. Any host on the local network can send packets.</summary>
 public static class MdnsLimits
 {
-    /// <summary>The maximum number of recently dialed peers that are tracked to avoid redialing on every response.</summary>
+    /// <summary>
+    /// The maximum number of recently dialed peers to remember. They are remembered so that they are not dialed again for every mDNS response.
+    /// </summary>
     public const int MaxPeers = 256;
 
     /// <summary>The maximum number of packets processed per host per minute.</summary>

@@ -9,8 +9,8 @@ namespace Hyperspace.Libp2p.MulticastDns;
 internal sealed record MdnsDiscoveredPeer(PeerId Peer, IReadOnlyList<Multiaddr> Addresses);
 
 /// <summary>
-/// The mDNS discovery logic, without sockets (libp2p/specs discovery/mdns). Parses packets, and schedules and builds responses. Responses are multicast, so one
-/// per second is enough for any number of queries (RFC 6762 section 6). This type is not thread-safe.
+/// The mDNS discovery logic (libp2p/specs discovery/mdns). It parses packets, decides when to respond and builds the responses, but uses no sockets. Responses
+/// are multicast, so one response per second answers any number of queries (RFC 6762 section 6). This type is not thread-safe.
 /// </summary>
 /// <param name="local">This peer's id, which is excluded from the discovery results.</param>
 /// <param name="serviceName">The DNS-SD service name.</param>
@@ -29,7 +29,9 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
     /// <summary>Creates the query packet for the service.</summary>
     public byte[] CreateQuery() => DnsWriter.Write(new DnsMessage(false, [new DnsQuestion(serviceName, DnsType.Pointer)], [], []));
 
-    /// <summary>Parses a packet and returns the peers that it advertises. A query for the service schedules a response.</summary>
+    /// <summary>
+    /// Parses a packet and returns the peers that it advertises. If the packet is a query for the configured service name, a response is scheduled.
+    /// </summary>
     /// <param name="packet">The packet.</param>
     /// <param name="source">The sender's IP address. A public address in the packet is accepted only if it matches the sender's.</param>
     /// <exception cref="DnsException">The packet is not a valid DNS message.</exception>

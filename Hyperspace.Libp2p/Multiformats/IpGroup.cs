@@ -10,10 +10,13 @@ public static class IpGroup
 {
     private const int HostBytes = 8;
 
-    /// <summary>Returns the IP group of a multiaddr, or null for a DNS or relay address, which does not reveal the remote peer's IP address.</summary>
+    /// <summary>
+    /// Returns the IP group of a multiaddr: its IPv4 address or its IPv6 /64 prefix. Returns null for DNS and relay addresses, because they do not reveal the
+    /// remote peer's IP address.
+    /// </summary>
     public static IPAddress? From(Multiaddr address) => !address.IsRelayed && GetIpAddress(address) is { } ip ? From(ip) : null;
 
-    /// <summary>Returns the IP group of an IP address.</summary>
+    /// <summary>Returns the group that an IP address belongs to for per-IP limits: the address itself for IPv4, or its /64 prefix for IPv6.</summary>
     public static IPAddress From(IPAddress ip)
     {
         ip = ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip;

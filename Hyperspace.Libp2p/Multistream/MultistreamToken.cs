@@ -9,8 +9,8 @@ namespace Hyperspace.Libp2p.Multistream;
 public sealed class MultistreamException(string message, Exception? inner = null) : ProtocolViolationException(message, inner);
 
 /// <summary>
-/// Reads multistream-select tokens, <c>uvarint(length incl. \n) + text + \n</c>. Never requests more bytes than the current token needs, so data that follows
-/// the negotiation stays in the channel.
+/// Reads multistream-select tokens. A token is a uvarint length followed by text and a newline (<c>\n</c>), and the length includes the newline. The reader
+/// never requests more bytes than the current token needs, so data that follows the negotiation stays in the channel.
 /// </summary>
 internal sealed class MultistreamToken
 {

@@ -12,8 +12,8 @@ public sealed class NoiseException(string message, Exception? inner = null) : Pr
 }
 
 /// <summary>
-/// A Noise CipherState (Noise spec 5.1): ChaCha20-Poly1305 with one key and a counter nonce (4 zero bytes followed by a little-endian u64). Supports in-place
-/// operation. This type is not thread-safe, because the nonce depends on the call order.
+/// A Noise CipherState (Noise spec 5.1), which applies ChaCha20-Poly1305 with one key. The nonce is 4 zero bytes followed by a little-endian 64-bit counter.
+/// Data can be encrypted and decrypted in place. This type is not thread-safe, because the nonce depends on the order of the calls.
 /// </summary>
 internal sealed class CipherState : IDisposable
 {
@@ -21,7 +21,8 @@ internal sealed class CipherState : IDisposable
     public const int TagLength = 16;
 
     /// <summary>
-    /// The frame length from which the platform's implementation, if available, is faster than NSec's (measured relative speed: 0.5× at 32 B, 2× at 16 KiB).
+    /// The minimum frame length, in bytes, for which the platform's cipher is used instead of NSec's, if it is available. In measurements, the platform's
+    /// cipher was half as fast as NSec's for 32 bytes and twice as fast for 16 KiB.
     /// </summary>
     private const int PlatformCipherThreshold = 2048;
 
@@ -37,8 +38,8 @@ internal sealed class CipherState : IDisposable
     }
 
     /// <summary>
-    /// Encrypts a message. <paramref name="ciphertext"/> must be <see cref="TagLength"/> bytes longer than <paramref name="plaintext"/> and may start at the
-    /// same address.
+    /// Encrypts a message. <paramref name="ciphertext"/> must be <see cref="TagLength"/> bytes longer than <paramref name="plaintext"/>. To encrypt in place,
+    /// both buffers may start at the same address.
     /// </summary>
     public void Encrypt(ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plaintext, Span<byte> ciphertext)
     {
@@ -55,8 +56,8 @@ internal sealed class CipherState : IDisposable
     }
 
     /// <summary>
-    /// Decrypts a message. <paramref name="plaintext"/> must be <see cref="TagLength"/> bytes shorter than <paramref name="ciphertext"/> and may start at the
-    /// same address.
+    /// Decrypts a message. <paramref name="plaintext"/> must be <see cref="TagLength"/> bytes shorter than <paramref name="ciphertext"/>. To decrypt in place,
+    /// both buffers may start at the same address.
     /// </summary>
     /// <exception cref="NoiseException">The ciphertext failed authentication with the current nonce.</exception>
     public void Decrypt(ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> ciphertext, Span<byte> plaintext)

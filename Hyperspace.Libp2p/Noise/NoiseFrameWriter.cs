@@ -4,8 +4,8 @@ using System.Buffers.Binary;
 namespace Hyperspace.Libp2p.Noise;
 
 /// <summary>
-/// Buffers plaintext in Noise frame layout: a big-endian u16 length, up to 65519 bytes of data, and space for the tag. <see cref="Seal"/> can then encrypt in
-/// place, and one socket write sends all frames.
+/// Buffers plaintext that is already laid out as Noise frames. Each frame has a big-endian u16 length, up to 65519 bytes of data, and space for the
+/// authentication tag. This layout lets <see cref="Seal"/> encrypt in place, and lets one socket write send all frames.
 /// </summary>
 internal sealed class NoiseFrameWriter : IDisposable
 {

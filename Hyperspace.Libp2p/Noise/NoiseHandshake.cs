@@ -15,8 +15,9 @@ namespace Hyperspace.Libp2p.Noise;
 internal sealed record NoiseSession(PeerId RemotePeer, CipherState Send, CipherState Receive, string? Muxer);
 
 /// <summary>
-/// The libp2p Noise handshake (libp2p/specs noise), implemented as a state machine over complete messages. Runs Noise XX with payloads that carry the identity
-/// key, its signature of the static key, and the muxers for early negotiation.
+/// The libp2p Noise handshake (libp2p/specs noise), implemented as a state machine that processes one complete message at a time. It uses the Noise XX pattern.
+/// Each side sends its identity key and a signature of its static Noise key, made with that identity key. Each side also lists its muxers, so that one can be
+/// selected during the handshake.
 /// </summary>
 internal sealed class NoiseHandshake : IDisposable
 {

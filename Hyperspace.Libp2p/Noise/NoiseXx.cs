@@ -4,8 +4,8 @@ using NSec.Cryptography;
 namespace Hyperspace.Libp2p.Noise;
 
 /// <summary>
-/// Implements <c>Noise_XX_25519_ChaChaPoly_SHA256</c> (Noise spec rev. 34): <c>→ e</c>; <c>← e, ee, s, es</c>; <c>→ s, se</c>. Operates on complete messages
-/// and does not depend on libp2p or sockets.
+/// Implements the <c>Noise_XX_25519_ChaChaPoly_SHA256</c> handshake (Noise spec rev. 34). Its three messages are <c>→ e</c>, then <c>← e, ee, s, es</c>, then
+/// <c>→ s, se</c>. This type operates on complete messages and does not depend on libp2p or sockets.
 /// </summary>
 internal sealed class NoiseXx : IDisposable
 {

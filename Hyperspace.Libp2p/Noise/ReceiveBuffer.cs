@@ -3,7 +3,8 @@ using System.Buffers;
 namespace Hyperspace.Libp2p.Noise;
 
 /// <summary>
-/// Buffers the unconsumed bytes received from a socket. The buffer grows (up to 256 KiB) while reads fill it, and shrinks when traffic drops.
+/// Buffers the bytes received from a socket until they are consumed. The buffer grows, up to 256 KiB, as long as reads keep filling it. It shrinks when traffic
+/// drops.
 /// </summary>
 internal sealed class ReceiveBuffer : IDisposable
 {

@@ -7,7 +7,7 @@ internal sealed class PlaintextChannel(Stream transport) : IByteChannel
 {
     public Stream Transport { get; } = transport;
 
-    /// <summary>The received bytes that have not been consumed. The secure channel takes ownership of this buffer.</summary>
+    /// <summary>The received bytes that have not been consumed. After the handshake, the secure channel takes ownership of this buffer.</summary>
     public ReceiveBuffer Received { get; } = new();
 
     public async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken)
@@ -72,8 +72,8 @@ internal sealed class PlaintextChannel(Stream transport) : IByteChannel
 }
 
 /// <summary>
-/// Sends and receives Noise transport frames over a stream. Supports one reader, and the caller must serialize writes. The <see cref="IByteChannel"/>
-/// implementation is used to negotiate the muxer.
+/// Sends and receives encrypted Noise frames over a stream. Only one read may be in progress at a time, and the caller must not write concurrently. This type
+/// implements <see cref="IByteChannel"/> so that the muxer can be negotiated over it.
 /// </summary>
 internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session) : IByteChannel, IDisposable
 {
@@ -163,7 +163,7 @@ internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session
         _received.Dispose();
     }
 
-    /// <summary>Decrypts the next frame but leaves its plaintext at the front of the buffer.</summary>
+    /// <summary>Decrypts the next frame in place, without consuming it. The plaintext stays at the front of the buffer.</summary>
     private bool TryDecryptNext()
     {
         var readable = _received.Readable;

@@ -13,8 +13,8 @@ public sealed record PerfResult(TimeSpan Upload, TimeSpan Download);
 public sealed class PerfException(string message) : ProtocolViolationException(message);
 
 /// <summary>
-/// The perf protocol (libp2p/specs perf). The client sends the download size (big-endian u64), uploads any number of bytes and closes its write side. The
-/// server reads the upload, sends the requested number of bytes and closes the stream.
+/// The perf protocol (libp2p/specs perf). The client first sends the number of bytes that it wants to download, as a big-endian u64. It then uploads any number
+/// of bytes and closes its write side. The server reads the upload, sends the requested number of bytes and closes the stream.
 /// </summary>
 public sealed class PerfService
 {
@@ -31,8 +31,8 @@ public sealed class PerfService
     private readonly TimeProvider _time;
 
     /// <summary>
-    /// Creates the service and registers its protocol handler on <paramref name="peers"/>. Use it only for diagnostics, because any connected peer can saturate
-    /// the link.
+    /// Creates the service and registers its protocol handler on <paramref name="peers"/>. Use the service only for diagnostics, because it lets any connected
+    /// peer saturate the network link.
     /// </summary>
     public PerfService(ISwitch peers, TimeProvider? time = null)
     {

@@ -22,7 +22,7 @@ public enum Validation
     /// <summary>Drop the message without a penalty.</summary>
     Ignore,
 
-    /// <summary>Drop the message and penalize the peer that forwarded it (P4).</summary>
+    /// <summary>Drop the message and lower the score of the peer that forwarded it (invalid message penalty, P4).</summary>
     Reject,
 }
 
@@ -46,7 +46,8 @@ public delegate ValueTask<Validation> AsyncTopicValidator(PubSubMessage message,
 public sealed record PubSubCounters(long Published, long Delivered, long Duplicates, long Rejected, long BytesIn, long BytesOut, long Suppressed);
 
 /// <summary>
-/// Thrown when the local validator does not accept a message that this peer is publishing. Other peers run the same validators and would penalize the sender.
+/// Thrown when this peer publishes a message that its own validator does not accept. The message is not sent, because other peers run the same validators and
+/// would penalize the sender.
 /// </summary>
 public sealed class PublishRejectedException(string message) : Exception(message);
 
@@ -60,12 +61,15 @@ public interface IPubSub
     PubSubCounters Counters { get; }
 
     /// <summary>
-    /// Subscribes a handler to a topic. Subscriptions are reference-counted, and the topic is left when the last handle is disposed. The handler receives
-    /// messages one at a time, excluding those published by this peer.
+    /// Subscribes a handler to a topic. This peer stays subscribed to the topic until all handles returned for it are disposed. The handler receives messages
+    /// one at a time. It does not receive messages that this peer publishes.
     /// </summary>
     IDisposable Subscribe(string topic, Action<PubSubMessage> handler);
 
-    /// <summary>Signs and publishes a message, and returns its id. Uses fanout if this peer does not subscribe to the topic.</summary>
+    /// <summary>
+    /// Signs and publishes a message, and returns its id. This peer does not need to subscribe to the topic; if it does not, the message is sent to the topic's
+    /// fanout peers.
+    /// </summary>
     /// <exception cref="ArgumentException">The data exceeds the size limit, or the topic name is empty or too long.</exception>
     /// <exception cref="PublishRejectedException">The local validator for the topic did not accept the data. Nothing was sent.</exception>
     Task<ReadOnlyMemory<byte>> PublishAsync(string topic, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default);

@@ -9,8 +9,8 @@ using Hyperspace.Libp2p.Records.Wire;
 namespace Hyperspace.Libp2p.Records;
 
 /// <summary>
-/// Seals and opens one kind of signed envelope (libp2p/specs RFC 0002). The signature covers the domain, payload type and payload, so a record signed for one
-/// purpose is not valid for another.
+/// Creates and verifies signed envelopes for one kind of record (libp2p/specs RFC 0002). The signature covers the domain, payload type and payload, so a record
+/// signed for one purpose is not valid for another.
 /// </summary>
 /// <param name="domain">The domain separation string.</param>
 /// <param name="payloadType">The payload's multicodec.</param>

@@ -1,13 +1,16 @@
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>Tracks the remaining data limit for one direction of a relay circuit.</summary>
+/// <summary>Tracks how many more bytes a relay circuit may carry in one direction.</summary>
 /// <param name="limit">The limit in bytes, or 0 for no limit.</param>
 internal struct ByteBudget(ulong limit)
 {
     private readonly bool _limited = limit > 0;
     private ulong _remaining = limit;
 
-    /// <summary>Consumes up to <paramref name="count"/> bytes and returns the number allowed. A smaller result means that the limit was exceeded.</summary>
+    /// <summary>
+    /// Deducts up to <paramref name="count"/> bytes from the budget and returns the number deducted. If the result is less than requested, the data limit has
+    /// been exceeded.
+    /// </summary>
     public int Take(int count)
     {
         if (!_limited)

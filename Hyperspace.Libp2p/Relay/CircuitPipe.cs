@@ -19,8 +19,8 @@ internal enum CircuitEndReason
 }
 
 /// <summary>
-/// Copies bytes between two streams in both directions. Each direction reads only after its previous write completes, so a slow reader applies backpressure to
-/// the sender. Bytes are forwarded up to exactly the data limit, and the first byte beyond it resets both streams.
+/// Copies bytes between two streams in both directions. In each direction, the next read starts only after the previous write completes, so a slow receiver
+/// slows down the sender. Bytes are forwarded until the data limit is reached exactly. If any further byte arrives, both streams are reset.
 /// </summary>
 internal static class CircuitPipe
 {

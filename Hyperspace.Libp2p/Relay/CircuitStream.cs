@@ -3,7 +3,8 @@ using Hyperspace.Libp2p.Transports;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Adapts a stream to or from a relay as the transport of a relayed connection, which is then secured and multiplexed like any other connection.
+/// Wraps a stream through a relay so that it can serve as the transport of a connection. The relayed connection is then secured and multiplexed like any other
+/// connection.
 /// </summary>
 internal sealed class CircuitStream(IPeerStream stream) : DuplexStream
 {

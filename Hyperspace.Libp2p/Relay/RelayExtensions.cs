@@ -8,8 +8,8 @@ namespace Hyperspace.Libp2p.Relay;
 public static class RelayExtensions
 {
     /// <summary>
-    /// Enables the switch to dial <c>/…/p2p/RELAY/p2p-circuit/p2p/PEER</c> and to listen on <c>/…/p2p/RELAY/p2p-circuit</c>, which maintains a reservation at
-    /// that relay. Call this before the switch starts.
+    /// Enables the switch to use relays. The switch can then dial <c>/…/p2p/RELAY/p2p-circuit/p2p/PEER</c> and listen on <c>/…/p2p/RELAY/p2p-circuit</c>.
+    /// Listening on such an address maintains a reservation at that relay. Call this before the switch starts.
     /// </summary>
     public static Libp2pSwitch UseRelays(this Libp2pSwitch peers, TimeProvider? time = null, ILogger? logger = null)
     {

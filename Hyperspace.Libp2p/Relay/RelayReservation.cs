@@ -16,8 +16,8 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
     private static readonly TimeSpan MinRefreshDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Returns the delay before the next refresh. The refresh is due when a quarter of the remaining time is left, but no earlier than five minutes before
-    /// expiry. The delay is clamped to between one second and 12 hours, so a relay cannot force a tight request loop.
+    /// Returns how long to wait before refreshing the reservation. The refresh is due after three quarters of the remaining time, or five minutes before expiry
+    /// if that is later. The delay is at least one second, so that a relay cannot force a tight request loop, and at most 12 hours.
     /// </summary>
     public static TimeSpan GetRefreshDelay(DateTimeOffset now, DateTimeOffset expires)
     {

@@ -9,14 +9,14 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// The Circuit Relay v2 service (libp2p/specs relay/circuit-v2). Grants reservations and relays circuits to peers that hold one. The service never dials a
-/// target, never relays over another relay, and rejects requests that arrive over a relayed connection.
+/// The Circuit Relay v2 service (libp2p/specs relay/circuit-v2). It grants reservations and relays connections to the peers that hold a reservation. The
+/// service never dials a target peer and never reaches one through another relay. It rejects requests that arrive over a relayed connection.
 /// </summary>
 public sealed class RelayService
 {
     private const int MaxReservationAddresses = 16;
 
-    /// <summary>The number of request streams allowed per peer, in addition to its circuit streams.</summary>
+    /// <summary>The number of streams that a peer may open for requests, in addition to the streams that carry its circuits.</summary>
     private const int MaxRequestStreams = 8;
 
     private static readonly string[] StopProtocolIds = [RelayMessages.StopProtocol];

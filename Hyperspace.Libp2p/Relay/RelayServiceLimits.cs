@@ -1,7 +1,8 @@
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Resource limits for the relay service. The defaults suit a public relay: they are enough for peers to find each other, but not to transfer files.
+/// Resource limits for the relay service. The defaults suit a public relay. They allow enough traffic for peers to find each other, but not enough to transfer
+/// files.
 /// </summary>
 public static class RelayServiceLimits
 {
@@ -17,19 +18,19 @@ public static class RelayServiceLimits
     /// <summary>The maximum number of open circuits. Each uses two buffers.</summary>
     public const int MaxCircuits = 1024;
 
-    /// <summary>The maximum number of open circuits from one peer, and separately to one peer.</summary>
+    /// <summary>The maximum number of open circuits that start at one peer. The same limit applies separately to circuits that end at one peer.</summary>
     public const int MaxCircuitsPerPeer = 16;
 
-    /// <summary>The maximum duration of a circuit, which is long enough to establish a direct connection.</summary>
+    /// <summary>The maximum duration of a circuit. It gives the two peers enough time to establish a direct connection.</summary>
     public static readonly TimeSpan MaxCircuitDuration = TimeSpan.FromMinutes(2);
 
     /// <summary>The maximum number of bytes that a circuit carries in each direction. Matches go-libp2p.</summary>
     public const ulong MaxCircuitBytes = 128 * 1024;
 
-    /// <summary>The maximum average number of reservation and circuit requests per IP address per minute, which is also the burst size.</summary>
+    /// <summary>The maximum number of reservation and circuit requests per minute from one IP address, on average. This value is also the burst size.</summary>
     public const int RequestsPerMinutePerIp = 60;
 
-    /// <summary>The timeout for reading a request, and for the target's response.</summary>
+    /// <summary>The timeout for reading a relay request. It also applies to waiting for the target peer to accept a circuit.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>The size of a circuit's buffer in each direction, in bytes. Must be at least 1.</summary>

@@ -1,6 +1,8 @@
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>Options for the relay service. The defaults suit a public relay: they are enough for peers to find each other, but not to transfer files.</summary>
+/// <summary>
+/// Options for the relay service. The defaults suit a public relay. They allow enough traffic for peers to find each other, but not enough to transfer files.
+/// </summary>
 public sealed record RelayServiceOptions
 {
     /// <inheritdoc cref="RelayServiceLimits.ReservationTtl"/>

@@ -6,8 +6,8 @@ namespace Hyperspace.Libp2p.Relay;
 internal sealed record Circuit(PeerId Source, PeerId Target);
 
 /// <summary>
-/// Tracks a relay's reservations and circuits and enforces their limits (libp2p/specs relay/circuit-v2). <see cref="RelayService"/> executes the decisions. The
-/// caller supplies the time. This type is not thread-safe.
+/// Tracks a relay's reservations and circuits, and decides whether the limits allow new ones (libp2p/specs relay/circuit-v2). <see cref="RelayService"/> acts
+/// on these decisions. The caller supplies the time. This type is not thread-safe.
 /// </summary>
 internal sealed class RelayTable(RelayServiceOptions options)
 {

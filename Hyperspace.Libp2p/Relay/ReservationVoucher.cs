@@ -26,7 +26,8 @@ public sealed record ReservationVoucher(PeerId Relay, PeerId Peer, DateTimeOffse
         );
 
     /// <summary>
-    /// Reads a voucher signed by <paramref name="relay"/>. Returns null if the envelope is malformed, has another signer, or names another relay.
+    /// Reads a voucher signed by <paramref name="relay"/>. Returns null if the envelope is malformed or was signed by someone else, or if the voucher names a
+    /// different relay.
     /// </summary>
     public static ReservationVoucher? TryOpen(ReadOnlySpan<byte> envelope, PeerId relay)
     {

@@ -75,7 +75,8 @@ public interface IRpc
 public static class RpcUnary
 {
     /// <summary>
-    /// Calls a peer and returns its single response frame. Waits for the peer to complete the call, so that work after the frame is not canceled.
+    /// Calls a peer and returns its single response frame. This method waits until the peer completes the call. Returning earlier would cancel any work that
+    /// the handler does after it sends the frame.
     /// </summary>
     /// <exception cref="RpcException">The call failed, or the peer did not return exactly one frame.</exception>
     public static async Task<ReadOnlyMemory<byte>> CallUnaryAsync(

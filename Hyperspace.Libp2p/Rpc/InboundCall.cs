@@ -146,8 +146,8 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
     }
 
     /// <summary>
-    /// Runs the handler and writes the frames that it yields. If the handler completes immediately after its last frame, returns that frame so that it can be
-    /// sent with the end frame.
+    /// Runs the handler and writes the frames that it yields. If the handler completes immediately after yielding its last frame, that frame is returned
+    /// instead of written. The caller can then send it together with the frame that ends the call.
     /// </summary>
     private async Task<byte[]> RunHandlerAsync(RpcHandler handler, RpcCall call, TimedCancellation timer)
     {

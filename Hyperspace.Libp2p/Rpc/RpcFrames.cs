@@ -8,7 +8,10 @@ internal static class RpcFrames
 {
     public const uint Version = 1;
 
-    /// <summary>The bytes allowed in a frame in addition to its payload, for tags, lengths, the method name and the trace context.</summary>
+    /// <summary>
+    /// The number of bytes that a frame may contain in addition to its payload. They cover the protobuf tags and lengths, the method name and the trace
+    /// context.
+    /// </summary>
     public const int Overhead = 1024;
 
     private const int MaxErrorLength = 256;
@@ -70,7 +73,9 @@ internal static class RpcFrames
         return request.DeadlineMs == 0 || request.DeadlineMs > limit.TotalMilliseconds ? limit : TimeSpan.FromMilliseconds(request.DeadlineMs);
     }
 
-    /// <summary>Converts an error frame to an exception. Truncates the untrusted message and maps an unknown status to Internal.</summary>
+    /// <summary>
+    /// Converts an error frame to an exception. The error message is truncated because it is untrusted. An unknown status code is reported as Internal.
+    /// </summary>
     public static RpcException ToException(Error error)
     {
         var status = Enum.IsDefined((RpcStatus)error.Status) ? (RpcStatus)error.Status : RpcStatus.Internal;

@@ -21,14 +21,18 @@ public static class RpcLimits
     /// <summary>The maximum length of a method name, in UTF-16 code units.</summary>
     public const int MaxMethodLength = 128;
 
-    /// <summary>The maximum deadline of a call. Both sides cap longer deadlines at this value. A caller that needs more time must repeat the call.</summary>
+    /// <summary>
+    /// The maximum time allowed for a call. Both the caller and the callee reduce a longer deadline to this value. A caller that needs more time must repeat
+    /// the call.
+    /// </summary>
     public static readonly TimeSpan MaxDeadline = TimeSpan.FromMinutes(10);
 
     /// <summary>The timeout for receiving the complete request after the caller opens the stream.</summary>
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The maximum number of traced inbound calls per peer per minute. The limit is needed because the caller decides whether a call has a trace.
+    /// The maximum number of inbound calls from one peer that are traced per minute. Without this limit, the caller alone would decide how many calls are
+    /// traced.
     /// </summary>
     public const int TracesPerMinutePerPeer = 60;
 

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Hyperspace.Libp2p.Rpc;
 
-/// <summary>Records the result of an RPC in its histogram and activity.</summary>
+/// <summary>Records the result of an RPC in the duration histogram and in the call's trace activity.</summary>
 internal static class RpcMeasurement
 {
     /// <summary>The status of a successful call. Failed calls use the name of their <see cref="RpcStatus"/>.</summary>

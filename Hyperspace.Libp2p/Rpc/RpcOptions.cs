@@ -22,7 +22,7 @@ public sealed record RpcOptions
     public TimeSpan MaxDeadline { get; init; } = RpcLimits.MaxDeadline;
 
     /// <summary>
-    /// The methods that start a new trace when the caller sends no trace context. Other methods are traced only as part of the caller's trace.
+    /// The RPC methods for which a new trace is started if the caller sends no trace context. Other methods are traced only as part of the caller's trace.
     /// </summary>
     public IReadOnlySet<string> RootTraceMethods { get; init; } = new HashSet<string>();
 

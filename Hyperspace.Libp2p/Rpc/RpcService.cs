@@ -6,9 +6,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.Rpc;
 
 /// <summary>
-/// Implements <c>/hyperspace/rpc/1.0.0</c>, with one stream per call. The caller writes one request and keeps its side open until it reads the end frame or an
-/// error. Resetting the stream earlier cancels the call on the callee; a half-close does not. The callee writes each frame as the handler yields it, subject to
-/// the caller's window, and then writes the end frame. See <c>docs/protocol.md</c>, "rpc".
+/// Implements <c>/hyperspace/rpc/1.0.0</c>, with one stream per call. The caller writes one request and keeps its side of the stream open until the call ends
+/// or fails. The callee writes each response frame as the handler yields it, subject to flow control. It then writes a final frame that marks the end of the
+/// call. If the caller resets the stream before then, the call is canceled on the callee. Closing only the write side does not cancel the call. See
+/// <c>docs/protocol.md</c>, "rpc".
 /// </summary>
 public sealed class RpcService : IRpc, IAsyncDisposable
 {

@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace Hyperspace.Libp2p.Rpc;
 
 /// <summary>
-/// Limits the number of inbound calls that are traced per minute, per caller and in total. Without a limit, a caller that sets the sampled flag or sends no
-/// trace context would control how much trace data this peer stores and exports. A call over the limit keeps its trace id but is marked unsampled, so its child
-/// activities are not recorded unless the sampler records everything.
+/// Limits how many inbound calls are traced per minute, both for each caller and in total. A caller can cause a call to be traced by setting the sampled flag
+/// or by sending no trace context. Without a limit, callers would therefore control how much trace data this peer stores and exports. A call over the limit
+/// keeps its trace id but is marked as not sampled. Its child activities are then recorded only if the sampler is configured to record everything.
 /// </summary>
 internal sealed class TraceBudget(TimeProvider time)
 {

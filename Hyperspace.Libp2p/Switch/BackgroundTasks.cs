@@ -10,7 +10,8 @@ internal sealed class BackgroundTasks(ILogger logger)
     private bool _closed;
 
     /// <summary>
-    /// Runs work on the thread pool without the caller's execution context, such as its trace. Has no effect after <see cref="DrainAsync"/> is called.
+    /// Runs work on the thread pool. The work does not inherit the caller's execution context, so it is not part of the caller's trace. Has no effect after
+    /// <see cref="DrainAsync"/> is called.
     /// </summary>
     public void Run(Func<Task> work)
     {

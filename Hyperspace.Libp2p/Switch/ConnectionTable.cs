@@ -5,9 +5,9 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// The open connections by peer. A peer can have several, for example after both sides dial simultaneously. Each time a peer becomes connected it gets a new
-/// epoch, so observers see every disconnect and reconnect, even in quick succession. A peer with only limited connections does not count as connected, because
-/// most protocols cannot run over them.
+/// Tracks the open connections to each peer. A peer can have several connections, for example after both sides dial simultaneously. Each time a peer goes from
+/// disconnected to connected, it is assigned a new number, called its epoch. Observers use the epoch to detect every disconnect and reconnect, even in quick
+/// succession. A peer that has only limited relay connections does not count as connected, because most protocols cannot run over them.
 /// </summary>
 internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int maxInboundPerIp)
 {
@@ -22,7 +22,8 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
     private ReadOnlySet<PeerId>? _connected;
 
     /// <summary>
-    /// The peers with an open connection that is not limited. The result is a set, rebuilt only after a change, because callers use it for membership tests.
+    /// The peers with at least one open connection, not counting limited relay connections. The result is a set because callers use it for membership tests. It
+    /// is cached until a connection is added or removed.
     /// </summary>
     public IReadOnlyCollection<PeerId> Peers
     {
@@ -47,7 +48,10 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
         }
     }
 
-    /// <summary>Returns false if another inbound connection from the IP group would exceed a limit, so that the caller can skip the upgrade.</summary>
+    /// <summary>
+    /// Returns false if another inbound connection from this IPv4 address or IPv6 /64 would exceed a limit. The caller can then reject the connection without
+    /// upgrading it.
+    /// </summary>
     public bool CanAccept(IPAddress? group)
     {
         lock (_gate)
@@ -119,14 +123,15 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
     }
 
     /// <summary>
-    /// Returns the best connection to a peer, or null. A limited connection is returned only if it is allowed and no other connection exists.
+    /// Returns the best connection to a peer, or null if there is none. A limited relay connection is returned only if the caller allows it and no other
+    /// connection exists.
     /// </summary>
     public PeerConnection? SelectBest(PeerId peer, bool allowLimited = false) =>
         SelectBest(peer, c => !c.Limited) ?? (allowLimited ? SelectBest(peer, _ => true) : null);
 
     /// <summary>
-    /// Returns the oldest usable connection to a peer that matches the filter. While a liveness probe is pending, prefers the connection that received data
-    /// most recently, because the rest may be dead.
+    /// Returns the oldest of a peer's usable connections that match the filter. If a liveness probe is still unanswered, some of the connections may be dead.
+    /// In that case, the connection that most recently received data is preferred.
     /// </summary>
     public PeerConnection? SelectBest(PeerId peer, Predicate<PeerConnection> filter)
     {
@@ -179,7 +184,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
         }
     }
 
-    /// <summary>Returns the peer's connection epoch, or 0 if it is not connected.</summary>
+    /// <summary>Returns the peer's epoch, a number that changes each time the peer reconnects. Returns 0 if the peer is not connected.</summary>
     public long GetEpoch(PeerId peer)
     {
         lock (_gate)
@@ -190,7 +195,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
 
     private sealed class Entry
     {
-        /// <summary>The connection epoch, or 0 while all connections are limited.</summary>
+        /// <summary>A number that changes each time the peer reconnects, or 0 while the peer has only limited relay connections.</summary>
         public long Epoch { get; set; }
 
         public List<PeerConnection> Connections { get; } = [];

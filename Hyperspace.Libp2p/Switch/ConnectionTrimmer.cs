@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>The properties of a connection that the trimmer uses to rank it.</summary>
+/// <summary>The properties of a connection that determine whether it is closed when there are too many connections.</summary>
 /// <param name="Item">The connection.</param>
 /// <param name="Value">The sum of the peer's tag values.</param>
 /// <param name="Protected">Whether the peer has a protection tag.</param>
@@ -14,8 +14,9 @@ internal readonly record struct TrimCandidate<T>(T Item, int Value, bool Protect
 internal static class ConnectionTrimmer
 {
     /// <summary>
-    /// Returns the connections to close to reach the low watermark, or none if the count does not exceed the high watermark. Skips protected connections and
-    /// those in their grace period. Limited connections are closed first, then those with the lowest tag value, the fewest streams and the longest idle time.
+    /// Selects the connections to close in order to bring the connection count down to the low watermark. Returns none unless the count exceeds the high
+    /// watermark. Protected connections and new connections in their grace period are never selected. Limited relay connections are selected first. Ties are
+    /// broken by the lowest tag value, then the fewest streams, then the longest idle time.
     /// </summary>
     public static IReadOnlyList<T> SelectConnectionsToClose<T>(
         IReadOnlyCollection<TrimCandidate<T>> connections,

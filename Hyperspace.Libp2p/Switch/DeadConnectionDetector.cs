@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Detects dead connections to one peer while all its connections are probed repeatedly. A missing response is not enough, because the peer or this process may
-/// be busy. A connection is dead only if the peer responds on another connection in the meantime.
+/// Detects which connections to a peer are dead, based on repeated probes of all of them. A missing response does not prove that a connection is dead, because
+/// the peer or this process may be busy. A connection counts as dead only if it stays silent while the peer responds on another connection.
 /// </summary>
 /// <typeparam name="T">The connection type.</typeparam>
 internal sealed class DeadConnectionDetector<T>
@@ -11,10 +11,12 @@ internal sealed class DeadConnectionDetector<T>
     /// <summary>The interval between checks. A probe sent at one check should have a response by the next.</summary>
     public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>The number of checks after which a connection is dead if it stayed unresponsive while another connection to the peer responded.</summary>
+    /// <summary>
+    /// The number of checks that a connection must fail to be considered dead. A check counts only if the peer responded on another connection.
+    /// </summary>
     public const int ChecksUntilDead = 10;
 
-    /// <summary>The number of checks with all connections unresponsive after which the peer is redialed.</summary>
+    /// <summary>The number of consecutive checks in which no connection responds before the peer is redialed.</summary>
     public const int ChecksUntilRedial = 4;
 
     /// <summary>The number of checks between redials.</summary>

@@ -3,8 +3,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Tracks the dial backoff for each peer and address. The delay doubles with each failure, up to a maximum. Jitter scales each delay to between 50% and 100% so
-/// that many peers do not retry simultaneously. At capacity, the oldest failure is evicted.
+/// Tracks the dial backoff for each address of each peer. The delay doubles with each failure, up to a maximum. Each delay is randomly reduced by up to half,
+/// so that many peers do not retry simultaneously. When the table is full, the oldest failure is evicted.
 /// </summary>
 internal sealed class DialBackoff(TimeSpan initialBackoff, TimeSpan maxBackoff, int maxEntries, TimeProvider time, Func<double> random)
 {

@@ -4,7 +4,8 @@ using Hyperspace.Libp2p.Transports;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Creates outbound connections, with a concurrency limit and a timeout per address. Races a peer's addresses and applies backoff to those that failed.
+/// Creates outbound connections, with a limit on concurrent dials and a timeout for each address. A peer's addresses are dialed in parallel, and the first
+/// successful connection is used. An address that failed is subject to a backoff.
 /// </summary>
 /// <param name="options">The switch options.</param>
 /// <param name="transportFor">Returns the transport that can dial an address, or null.</param>

@@ -8,8 +8,8 @@ namespace Hyperspace.Libp2p.Switch;
 internal readonly record struct InboundLimits(int PerSecond, int MaxConcurrent);
 
 /// <summary>
-/// Limits the rate and concurrency of inbound connection upgrades, in total and per IP group. Connections rejected by their group's limit do not consume the
-/// shared capacity.
+/// Limits the rate and concurrency of inbound connection upgrades, both in total and per IP group (one IPv4 address or IPv6 /64). A connection that exceeds its
+/// group's limit is rejected without counting toward the total limit.
 /// </summary>
 internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimits perIp, TimeProvider time)
 {
@@ -19,7 +19,7 @@ internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimit
     private readonly Bucket _total = new(total, time);
     private readonly Dictionary<IPAddress, Bucket> _byIp = [];
 
-    /// <summary>The number of tracked IP groups.</summary>
+    /// <summary>The number of IP groups (IPv4 addresses or IPv6 /64 prefixes) being tracked.</summary>
     public int TrackedGroupCount
     {
         get
@@ -32,8 +32,8 @@ internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimit
     }
 
     /// <summary>
-    /// Returns whether a connection from the IP group may be upgraded. If so, call <see cref="Leave"/> after the upgrade. If the group is null, only the total
-    /// limits apply.
+    /// Returns whether a connection from the given IP group (IPv4 address or IPv6 /64) may be upgraded. If so, call <see cref="Leave"/> after the upgrade. If
+    /// the group is null, only the total limits apply.
     /// </summary>
     public bool TryEnter(IPAddress? group)
     {
@@ -75,7 +75,10 @@ internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimit
         }
     }
 
-    /// <summary>Evicts idle, fully refilled buckets. The total rate limit bounds the number of remaining buckets.</summary>
+    /// <summary>
+    /// Removes the token buckets of IP groups that are idle and back at their full allowance. Only recently active groups remain, so the total rate limit also
+    /// limits the number of buckets.
+    /// </summary>
     private void Sweep()
     {
         if (_byIp.Count >= SweepThreshold)

@@ -17,8 +17,8 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>
-    /// Returns how far each connected peer's clock is ahead of the local clock. Includes only peers that run the same program, because they use their clock as
-    /// the sequence number of the signed peer record in Identify.
+    /// Returns how far each connected peer's clock is ahead of the local clock. A peer's time is read from the sequence number of the signed peer record in its
+    /// Identify message. Only peers that run the same program as this peer are included, because they are known to use their clock as that number.
     /// </summary>
     public IReadOnlyDictionary<PeerId, TimeSpan> GetClockSkews()
     {

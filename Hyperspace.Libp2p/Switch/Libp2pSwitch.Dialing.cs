@@ -78,7 +78,7 @@ public sealed partial class Libp2pSwitch
 
     private ITransport? FindDialTransport(Multiaddr address) => Array.Find(_transports, t => t.CanDial(address));
 
-    /// <summary>Deduplicates concurrent dials with the same key. Cancellation by one caller does not cancel the shared dial.</summary>
+    /// <summary>Runs a dial, or joins a dial with the same key that is already in progress. If one caller cancels, the shared dial continues.</summary>
     private async Task<PeerConnection> ShareDialAsync(string key, Func<Task<PeerConnection>> dial, CancellationToken cancellationToken)
     {
         Task<PeerConnection>? shared;

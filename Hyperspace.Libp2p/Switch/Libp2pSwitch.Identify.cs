@@ -9,7 +9,8 @@ public sealed partial class Libp2pSwitch
     private bool _pushing;
 
     /// <summary>
-    /// Raised when an Identify message arrives on any connection, including a limited connection. Handlers run on the read path and must not block.
+    /// Raised when an Identify message arrives on any connection, including a limited relay connection. Handlers are called by the code that reads the message,
+    /// so they must not block.
     /// </summary>
     internal event Action<PeerConnection, IdentifyMessage>? ConnectionIdentified;
 
@@ -36,7 +37,7 @@ public sealed partial class Libp2pSwitch
         ConnectionIdentified?.Invoke(connection, message);
     }
 
-    /// <summary>Sends an Identify push to every connected peer. Changes during a push trigger one more round.</summary>
+    /// <summary>Sends an Identify push to every connected peer. If this method is called again during a push, one more push is sent afterward.</summary>
     private void PushIdentify()
     {
         lock (_gate)

@@ -5,12 +5,15 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Probes connections that may be dead, closes the dead connections, and redials the peer.</content>
 public sealed partial class Libp2pSwitch
 {
-    /// <summary>The time to wait for a stream to open before probing its connection, and for a probe response before trying another connection.</summary>
+    /// <summary>
+    /// How long to wait before suspecting that a connection is dead. If a stream does not open within this time, its connection is probed. If a probe is not
+    /// answered within this time, another connection is tried.
+    /// </summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
     private readonly HashSet<PeerId> _suspectedPeers = [];
 
-    /// <summary>Starts checking whether the connections to a peer are still alive. A healthy connection costs one ping.</summary>
+    /// <summary>Starts checking whether the connections to a peer are still alive. For a healthy connection, the check takes only one ping.</summary>
     private void StartLivenessCheck(PeerId peer)
     {
         foreach (var connection in _connections.GetConnections(peer))

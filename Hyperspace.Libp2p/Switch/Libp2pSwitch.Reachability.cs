@@ -5,7 +5,10 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Probes whether an address reaches a peer, and announces this peer's confirmed addresses.</content>
 public sealed partial class Libp2pSwitch
 {
-    /// <summary>Dials an address on a new connection, even if one exists, authenticates the peer, and closes the connection.</summary>
+    /// <summary>
+    /// Checks whether a peer is reachable at an address. Opens a new connection even if one already exists, authenticates the peer, and then closes the new
+    /// connection.
+    /// </summary>
     /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
     internal async Task ProbeAsync(Multiaddr address, PeerId expected, CancellationToken cancellationToken)
     {
@@ -17,7 +20,8 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>
-    /// Announces the addresses confirmed by dial-back, in addition to the configured announce addresses. Replaces the previously confirmed addresses.
+    /// Announces the addresses at which other peers have successfully dialed this peer back (AutoNAT). They replace the previously confirmed addresses, and are
+    /// announced in addition to the configured ones.
     /// </summary>
     internal void AnnounceConfirmedAddresses(IEnumerable<Multiaddr> addresses) => Announce(_options.AnnounceAddresses.Concat(addresses));
 }

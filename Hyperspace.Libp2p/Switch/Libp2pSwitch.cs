@@ -9,9 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// The libp2p switch over TCP or another transport, with Noise and Yamux. Register protocols with <see cref="Handle(string, StreamHandler, int)"/>, then call
-/// <see cref="StartAsync"/>. A peer may have two connections after a simultaneous dial. Streams open on the older connection, and the peer is disconnected when
-/// its last connection closes.
+/// The libp2p switch, which runs Noise and Yamux over TCP or another transport. Register protocols with <see cref="Handle(string, StreamHandler, int)"/>, then
+/// call <see cref="StartAsync"/>. If two peers dial each other simultaneously, they may have two connections. New streams are then opened on the older one. A
+/// peer counts as disconnected when its last connection closes.
 /// </summary>
 public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 {
@@ -226,8 +226,8 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds a transport with lower priority than the existing transports. The relay transport is added this way because it opens streams on the switch. Call
-    /// this before listening or dialing with the transport.
+    /// Adds a transport with lower priority than the existing transports. The relay transport must be added with this method, because it needs an existing
+    /// switch to open its streams. Call this before listening or dialing with the transport.
     /// </summary>
     internal void AddTransport(ITransport transport)
     {
@@ -240,7 +240,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     /// <summary>Returns the open connections to a peer.</summary>
     internal IReadOnlyList<PeerConnection> GetConnections(PeerId peer) => _connections.GetConnections(peer);
 
-    /// <summary>Returns the best connection to a peer that is not relayed, or null if there is none.</summary>
+    /// <summary>Returns the best direct (not relayed) connection to a peer, or null if there is none.</summary>
     internal PeerConnection? FindDirectConnection(PeerId peer) => _connections.SelectBest(peer, c => !c.RemoteAddress.IsRelayed);
 
     /// <summary>Adds an upgraded connection to the connection table and starts it.</summary>

@@ -3,7 +3,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Liveness probes, which detect connections that a network change dropped silently.</content>
 internal sealed partial class PeerConnection
 {
-    /// <summary>The maximum time after a send without receiving any data before the connection is probed.</summary>
+    /// <summary>How long to wait for any incoming data after sending. If nothing arrives within this time, the connection is probed.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
     private TaskCompletionSource? _pendingProbe;

@@ -58,7 +58,10 @@ internal sealed partial class PeerConnection
         }
     }
 
-    /// <summary>Reads the remote peer's response to the protocol that was proposed optimistically when the stream was opened.</summary>
+    /// <summary>
+    /// Completes an optimistic negotiation, in which the stream was used without waiting for the remote peer to accept its protocol. Reads the remote peer's
+    /// response to the proposed protocol.
+    /// </summary>
     /// <exception cref="IOException">The remote peer no longer supports the protocol, or the connection is closed.</exception>
     public async Task CompleteNegotiationAsync(PeerStream stream, IByteChannel channel, MultistreamDialer proposal, CancellationToken cancellationToken)
     {

@@ -9,15 +9,15 @@ internal sealed partial class PeerConnection
     private const int MaxPendingBytes = 256 * 1024;
 
     /// <summary>
-    /// The extra buffer space for control frames (pings, window updates, resets), in bytes. If it fills, the remote peer is not reading and the connection is
-    /// closed.
+    /// The extra send buffer space reserved for control frames (pings, window updates, resets), in bytes. If this space fills up, the remote peer has stopped
+    /// reading, so the connection is closed.
     /// </summary>
     private const int ControlReserveBytes = 1024 * 1024;
 
-    /// <summary>The number of waiting writers woken when a flush frees buffer space. Each writer then wakes the next.</summary>
+    /// <summary>The number of waiting writers that are woken when a flush frees buffer space. Each woken writer then wakes one more.</summary>
     private const int WritersPerFlush = 4;
 
-    /// <summary>The maximum time between flushes for them to count as a burst.</summary>
+    /// <summary>The time since the previous flush below which the connection is considered to be sending a burst.</summary>
     private static readonly TimeSpan BurstThreshold = TimeSpan.FromMicroseconds(15);
 
     private readonly Queue<TaskCompletionSource> _waitingWriters = new();
@@ -27,7 +27,10 @@ internal sealed partial class PeerConnection
     private bool _flushing;
     private long _flushedAt;
 
-    /// <summary>Writes all data, waiting for the remote peer's window and for buffer space. Then sends FIN if this is the last write.</summary>
+    /// <summary>
+    /// Writes all data, waiting as needed for the remote peer's receive window and for space in the send buffer. If this is the last write, sends FIN
+    /// afterward.
+    /// </summary>
     public async ValueTask WriteAsync(PeerStream stream, ReadOnlyMemory<byte> data, bool isLast, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -106,8 +109,8 @@ internal sealed partial class PeerConnection
     }
 
     /// <summary>
-    /// Flushes inline if the connection was idle, which gives the lowest latency for a single message. During a burst, flushes on the thread pool so that
-    /// frames are batched into fewer sends.
+    /// Starts sending the buffered frames. If the connection was idle, they are sent on the calling thread, which gives the lowest latency for a single
+    /// message. During a burst, they are sent from the thread pool so that more frames are batched into each send.
     /// </summary>
     private void StartFlush(bool begun)
     {
@@ -187,7 +190,7 @@ internal sealed partial class PeerConnection
         }
     }
 
-    /// <summary>Cancels a writer's wait. If the writer was already woken, wakes the next writer instead.</summary>
+    /// <summary>Cancels a writer's wait for buffer space. If that writer was already woken, the next waiting writer is woken in its place.</summary>
     private void PassTurn(TaskCompletionSource? turn)
     {
         if (turn is not null && !turn.TrySetCanceled())

@@ -20,9 +20,10 @@ internal enum AddressSource
 }
 
 /// <summary>
-/// The bounded store of peer addresses and protocols. At capacity, the least recently used disconnected peer is evicted. A peer's addresses are evicted by
-/// lowest confidence, then least recently seen. Addresses of disconnected peers expire. A signed peer record replaces the addresses that the peer reported
-/// earlier, and later unsigned addresses are ignored. An older record does not change the addresses.
+/// A bounded store of peers' addresses and protocols. When the store is full, the least recently used disconnected peer is evicted. When a peer has too many
+/// addresses, those from the least trusted source are evicted first, starting with the least recently seen. The addresses of disconnected peers expire. A
+/// signed peer record replaces the addresses that the peer reported earlier, and any unsigned addresses that it reports later are ignored. A signed record that
+/// is older than the stored one does not change the addresses.
 /// </summary>
 internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan addressTtl, TimeProvider time, Func<PeerId, bool> isConnected)
 {
@@ -49,7 +50,9 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         }
     }
 
-    /// <summary>Returns up to the given number of peers, most recently used first, to pass to <see cref="AddAddresses"/> after a restart.</summary>
+    /// <summary>
+    /// Returns up to the given number of peers, most recently used first. Pass them to <see cref="AddAddresses"/> after a restart to restore the store.
+    /// </summary>
     public IReadOnlyList<PeerRecord> Snapshot(int max)
     {
         lock (_gate)

@@ -45,7 +45,10 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     /// <summary>The stream's state in the Yamux session. Access it only under the connection's lock.</summary>
     public YamuxStream State { get; }
 
-    /// <summary>Records an optimistic protocol proposal, whose response is read before any data.</summary>
+    /// <summary>
+    /// Records that the stream's protocol was proposed without waiting for the remote peer to accept it. The remote peer's response is then read before any
+    /// data.
+    /// </summary>
     public void SetPendingProposal(string protocol, MultistreamDialer proposal) => (Protocol, _proposal) = (protocol, proposal);
 
     public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
@@ -184,7 +187,9 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
         }
     }
 
-    /// <summary>A view of the stream from its first byte, used to read the response to the protocol proposal.</summary>
+    /// <summary>
+    /// Gives raw access to the stream, including the negotiation bytes that precede the data. Used to read the remote peer's response to the proposed protocol.
+    /// </summary>
     private sealed class NegotiationChannel(PeerStream stream) : IByteChannel
     {
         public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => stream.ReadNextAsync(buffer, cancellationToken);

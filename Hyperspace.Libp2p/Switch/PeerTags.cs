@@ -1,6 +1,9 @@
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>Stores the value tags and protection tags that protocols set on peers for connection trimming. Each protocol must remove its own tags.</summary>
+/// <summary>
+/// Stores the tags that protocols set on peers to influence which connections are closed when there are too many. A tag either adds to a peer's value or
+/// protects the peer from being disconnected. Each protocol must remove its own tags.
+/// </summary>
 internal sealed class PeerTags
 {
     private readonly Lock _gate = new();

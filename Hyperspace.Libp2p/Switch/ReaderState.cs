@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Tracks whether a stream is being read or is closed, so that the last of those two operations releases the buffers. Each transition is a single atomic
-/// operation, which prevents races.
+/// Decides who releases a stream's buffers when the stream is closed during a read. Of the read and the close, the one that finishes last releases them. Each
+/// state change is a single atomic operation, which prevents races.
 /// </summary>
 internal struct ReaderState
 {
@@ -27,9 +27,11 @@ internal struct ReaderState
         }
     }
 
-    /// <summary>Marks the end of a read. Returns true if the stream was closed during the read and the caller must release the buffers.</summary>
+    /// <summary>Marks the end of a read. Returns true if the stream was closed during the read, in which case the caller must release the buffers.</summary>
     public bool End() => (Interlocked.And(ref _state, ~Reading) & Closed) != 0;
 
-    /// <summary>Marks the stream as closed. May be called repeatedly. Returns true if no read is in progress and the caller must release the buffers.</summary>
+    /// <summary>
+    /// Marks the stream as closed. May be called repeatedly. Returns true if no read is in progress, in which case the caller must release the buffers.
+    /// </summary>
     public bool Close() => Interlocked.Or(ref _state, Closed) == 0;
 }

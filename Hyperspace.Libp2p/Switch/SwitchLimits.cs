@@ -3,20 +3,28 @@ namespace Hyperspace.Libp2p.Switch;
 /// <summary>The switch's connection limits, dial limits and timeouts.</summary>
 public static class SwitchLimits
 {
-    /// <summary>The maximum number of open connections. Each holds a socket and buffers. Further connections are closed after the upgrade.</summary>
+    /// <summary>
+    /// The maximum number of open connections, each of which holds a socket and buffers. A connection over the limit is closed as soon as its upgrade
+    /// completes.
+    /// </summary>
     public const int MaxConnections = 1024;
 
     /// <summary>
-    /// The connection count above which the lowest-value connections are trimmed. Set well below <see cref="MaxConnections"/> to leave capacity for new peers.
+    /// The connection count above which the switch starts closing the least valuable connections. Keep this well below <see cref="MaxConnections"/> to leave
+    /// room for new peers.
     /// </summary>
     public const int HighWater = 768;
 
     /// <summary>
-    /// The connection count that trimming aims for. Set far enough below <see cref="HighWater"/> that trimming does not run for every new connection.
+    /// The number of connections to keep when the switch closes excess connections. Keep this far enough below <see cref="HighWater"/> that each new connection
+    /// does not trigger another cleanup.
     /// </summary>
     public const int LowWater = 640;
 
-    /// <summary>The maximum number of open connections per peer. A simultaneous dial needs two, and each dialed address can add another.</summary>
+    /// <summary>
+    /// The maximum number of open connections per peer. Two are needed when both peers dial each other simultaneously, and each additional address that is
+    /// dialed can add another.
+    /// </summary>
     public const int MaxConnectionsPerPeer = 8;
 
     /// <summary>
@@ -26,8 +34,8 @@ public static class SwitchLimits
     public const int MaxConnectionsPerIp = 32;
 
     /// <summary>
-    /// The maximum number of concurrent inbound upgrades. Each requires a handshake before the peer is authenticated. Further connections are closed
-    /// immediately.
+    /// The maximum number of inbound connections being upgraded at the same time. Each upgrade spends resources on a peer that is not yet authenticated.
+    /// Further connections are closed immediately.
     /// </summary>
     public const int MaxInboundUpgrades = 64;
 
@@ -37,8 +45,8 @@ public static class SwitchLimits
     public const int MaxInboundUpgradesPerIp = 8;
 
     /// <summary>
-    /// The maximum average number of inbound upgrades per second. The burst size is twice this value. Each upgrade requires key agreements and a signature
-    /// before the peer is authenticated.
+    /// The maximum average number of inbound connection upgrades per second. The burst size is twice this value. The rate is limited because each upgrade
+    /// performs key agreements and a signature for a peer that is not yet authenticated.
     /// </summary>
     public const int InboundUpgradesPerSecond = 200;
 
@@ -69,10 +77,12 @@ public static class SwitchLimits
     /// <summary>The maximum number of peers in the peer store. The least recently used disconnected peer is evicted first.</summary>
     public const int MaxKnownPeers = 8192;
 
-    /// <summary>The maximum number of addresses stored per peer. The addresses with the lowest confidence are evicted first.</summary>
+    /// <summary>The maximum number of addresses stored per peer. The addresses from the least trusted source are evicted first.</summary>
     public const int MaxAddressesPerPeer = 16;
 
-    /// <summary>The maximum number of inbound streams per peer for Identify, and separately for Identify push. A peer needs only one.</summary>
+    /// <summary>
+    /// The maximum number of inbound Identify streams per peer. The same limit applies separately to Identify push streams. A peer needs only one of each.
+    /// </summary>
     public const int MaxIdentifyStreams = 4;
 
     /// <summary>The maximum number of inbound ping streams per peer, as set by the specification.</summary>

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Notifies observers of peer connections and disconnections, one call at a time and in order. Under a single lock, each peer's current state is compared with
-/// the state last reported.
+/// Notifies observers when peers connect and disconnect, one call at a time and in order. Changes are detected by comparing each peer's current state with the
+/// state that was last reported. A single lock guards this comparison.
 /// </summary>
 /// <param name="getEpoch">Returns a peer's connection epoch, or 0 if it is not connected.</param>
 /// <param name="find">Returns a peer's peer store entry.</param>
@@ -41,7 +41,10 @@ internal sealed class SwitchObservers(
         return new Registration(this, observer);
     }
 
-    /// <summary>Handles an Identify result from a connection with the given epoch.</summary>
+    /// <summary>
+    /// Handles the result of Identify on a connection. The result is ignored if the peer has since disconnected or reconnected, which is detected by comparing
+    /// the given epoch with the current one.
+    /// </summary>
     public void OnIdentified(PeerRecord record, long epoch, bool changed)
     {
         lock (_gate)

@@ -26,8 +26,8 @@ public sealed record SwitchOptions
 
     /// <summary>
     /// The protocols that use optimistic negotiation, which saves a round trip. Once the remote peer has accepted such a protocol on a connection, later
-    /// streams send data without waiting for confirmation. List a protocol only if all its implementations accept data sent with the proposal; js-libp2p 3 does
-    /// not always do so.
+    /// streams send data without waiting for it to accept again. List a protocol only if all its implementations can handle data that arrives together with the
+    /// protocol proposal. js-libp2p 3 sometimes cannot.
     /// </summary>
     public IReadOnlySet<string> OptimisticProtocols { get; init; } = new HashSet<string>();
 
@@ -46,7 +46,10 @@ public sealed record SwitchOptions
     /// <inheritdoc cref="SwitchLimits.LowWater"/>
     public int LowWater { get; init; } = SwitchLimits.LowWater;
 
-    /// <summary>The time for which a new connection is exempt from trimming. Protocols need a few seconds to tag the peer.</summary>
+    /// <summary>
+    /// How long a new connection is protected from being closed when there are too many connections. This gives protocols a few seconds to mark the peer as
+    /// valuable.
+    /// </summary>
     public TimeSpan ConnectionGracePeriod { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>The interval between checks for too many connections.</summary>
@@ -83,8 +86,8 @@ public sealed record SwitchOptions
     public TimeSpan DialStagger { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// The backoff after the first failed dial to an address. The backoff doubles with each further failure and is jittered to between 50% and 100%.
-    /// <see cref="ISwitch.DialAsync"/> ignores the backoff, and any connection with the peer clears it.
+    /// The time to wait before redialing an address after its first failed dial. The delay doubles with each further failure and is randomly reduced by up to
+    /// half. Any connection with the peer clears the delay. <see cref="ISwitch.DialAsync"/> always dials immediately.
     /// </summary>
     public TimeSpan DialBackoff { get; init; } = TimeSpan.FromSeconds(1);
 

@@ -9,8 +9,8 @@ namespace Hyperspace.Libp2p.Transports;
 internal sealed record RawConnection(Stream Stream, Multiaddr RemoteAddress, bool Limited = false)
 {
     /// <summary>
-    /// The transport handshake to run before <see cref="Stream"/> carries data, or null if there is none. The handshake returns a new stream that owns the
-    /// original stream. It runs within the upgrade timeout, so a slow client does not block the listener.
+    /// The transport's own handshake, or null if it has none. The handshake must run before <see cref="Stream"/> can carry data, and it returns a new stream
+    /// that owns the original one. It runs as part of the connection upgrade, under the upgrade timeout, so a slow client does not block the listener.
     /// </summary>
     public Func<CancellationToken, Task<Stream>>? Handshake { get; init; }
 }
@@ -19,8 +19,8 @@ internal sealed record RawConnection(Stream Stream, Multiaddr RemoteAddress, boo
 internal interface ITransportListener : IAsyncDisposable
 {
     /// <summary>
-    /// The listener's current addresses, with bound ports and without a trailing <c>/p2p</c>. Implementations call
-    /// <see cref="Switch.Libp2pSwitch.NotifyAddressesChanged"/> when they change.
+    /// The listener's current addresses, with the ports that were actually bound and without a trailing <c>/p2p</c>. Implementations call
+    /// <see cref="Switch.Libp2pSwitch.NotifyAddressesChanged"/> when the addresses change.
     /// </summary>
     IReadOnlyList<Multiaddr> Addresses { get; }
 

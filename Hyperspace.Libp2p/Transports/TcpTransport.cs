@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Transports;
 
-/// <summary>The TCP transport. Dials <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> addresses and listens on the ip4 and ip6 forms.</summary>
+/// <summary>The TCP transport. It dials <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> addresses, but listens only on <c>/ip4</c> and <c>/ip6</c> addresses.</summary>
 internal sealed class TcpTransport : ITransport
 {
     /// <inheritdoc/>

@@ -7,8 +7,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.Transports;
 
 /// <summary>
-/// The WebSocket transport (libp2p/specs websockets). Dials <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> followed by <c>/ws</c>, <c>/wss</c> or <c>/tls/ws</c>.
-/// Listens only on IP addresses without TLS. To accept TLS, use a reverse proxy that has a certificate.
+/// The WebSocket transport (libp2p/specs websockets). It dials <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> addresses followed by <c>/ws</c>, <c>/wss</c> or
+/// <c>/tls/ws</c>. It listens only on IP addresses and does not accept TLS. To accept TLS connections, use a reverse proxy that has a certificate.
 /// </summary>
 /// <param name="validateCertificate">Validates the TLS server certificate, or null to use the system's validation.</param>
 internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? validateCertificate = null) : ITransport

@@ -9,7 +9,7 @@ namespace Hyperspace.Libp2p.Transports;
 /// Implements the client and server sides of the WebSocket opening handshake (RFC 6455, section 4). Framing is handled by
 /// <see cref="WebSocket.CreateFromStream(Stream, WebSocketCreationOptions)"/>.
 /// </summary>
-/// <remarks>Any Origin is accepted, because peers are authenticated by Noise and not by the page that they run in.</remarks>
+/// <remarks>The server accepts any Origin header, because peers are authenticated by Noise and not by the web page that they run in.</remarks>
 internal static class WebSocketUpgrade
 {
     private const string Magic = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -44,7 +44,7 @@ internal static class WebSocketUpgrade
             : throw new IOException($"Rejected a WebSocket upgrade request: {status}.");
     }
 
-    /// <summary>Returns the response status and CRLF-terminated header fields for a request head.</summary>
+    /// <summary>Returns the HTTP status and header fields with which to answer a WebSocket handshake request. Each header field ends with CRLF.</summary>
     internal static (string Status, string Fields) CreateResponse(ReadOnlySpan<byte> head)
     {
         const string Closing = "Connection: close\r\nContent-Length: 0\r\n";

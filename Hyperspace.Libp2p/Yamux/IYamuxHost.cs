@@ -1,7 +1,8 @@
 namespace Hyperspace.Libp2p.Yamux;
 
 /// <summary>
-/// Receives the effects of a <see cref="YamuxSession"/>, in order, during a call into the session. Implementations must not call back into the session.
+/// Receives the outgoing frames and the events that a <see cref="YamuxSession"/> produces. The session calls these methods in order, from within its own
+/// methods. Implementations must not call back into the session.
 /// </summary>
 internal interface IYamuxHost
 {
@@ -20,7 +21,10 @@ internal interface IYamuxHost
     /// <summary>Called when the remote peer sends FIN. No more data will arrive.</summary>
     void RemoteClosed(YamuxStream stream);
 
-    /// <summary>Called when a stream is reset by the remote peer, by the linger timeout, or because the unread data limit was exceeded.</summary>
+    /// <summary>
+    /// Called when a stream is reset. This happens if the remote peer resets it, if too much received data is unread, or if the remote peer's FIN does not
+    /// arrive in time after a local close.
+    /// </summary>
     void StreamReset(YamuxStream stream);
 
     /// <summary>Called when the remote peer increases a stream's window, so that writing can continue.</summary>

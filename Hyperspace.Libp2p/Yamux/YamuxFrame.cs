@@ -28,7 +28,9 @@ internal enum YamuxGoAway : uint
     InternalError = 2,
 }
 
-/// <summary>Thrown when the remote peer violates the Yamux protocol. The connection is closed with GoAway(1).</summary>
+/// <summary>
+/// Thrown when the remote peer violates the Yamux protocol. The connection is then closed with a GoAway frame that has code 1 (protocol error).
+/// </summary>
 public sealed class YamuxException(string message) : ProtocolViolationException(message);
 
 /// <summary>The 12-byte big-endian Yamux frame header: version, type, flags (u16), stream id (u32) and length (u32).</summary>

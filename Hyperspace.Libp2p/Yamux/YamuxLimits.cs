@@ -8,20 +8,25 @@ public static class YamuxLimits
     /// </summary>
     public const int MaxInboundStreams = 1000;
 
-    /// <summary>The maximum number of unacknowledged streams in each direction, which bounds the streams held for a peer that never responds.</summary>
+    /// <summary>
+    /// The maximum number of newly opened streams in each direction that have not been acknowledged yet. This limits how many streams are kept for a peer that
+    /// never responds.
+    /// </summary>
     public const int AckBacklog = 256;
 
     /// <summary>The maximum receive window of a stream, in bytes. Enough for 1 Gbit/s with a 130 ms round trip.</summary>
     public const uint MaxWindow = 16 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of bytes that auto-tuning may add across all windows of a connection. Enough for four streams at the maximum window.
+    /// The maximum total number of bytes by which the receive windows of one connection may grow automatically. This is enough for four streams to reach the
+    /// maximum window.
     /// </summary>
     public const long WindowBudget = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of received but unread bytes across all streams of a connection. The stream that exceeds the limit is reset. A host that keeps
-    /// reading and reports consumption every quarter window never reaches this limit, even with the full <see cref="WindowBudget"/>.
+    /// The maximum number of received but unread bytes across all streams of a connection. The stream that exceeds the limit is reset. The limit is never
+    /// reached if the application keeps reading and reports its progress after every quarter of a window. This holds even if the windows have grown by the full
+    /// <see cref="WindowBudget"/>.
     /// </summary>
     public const long UnreadBudget = 128 * 1024 * 1024;
 

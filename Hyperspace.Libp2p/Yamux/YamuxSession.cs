@@ -1,11 +1,11 @@
 namespace Hyperspace.Libp2p.Yamux;
 
 /// <summary>
-/// A Yamux session (hashicorp/yamux spec.md, libp2p/specs yamux), implemented as a state machine that turns bytes and calls into effects on an
-/// <see cref="IYamuxHost"/>. The session uses no socket, clock, task or lock. Its owner serializes calls and supplies a monotonic time. Data is forwarded as it
-/// arrives, so a declared frame length never causes an allocation.
+/// A Yamux session (hashicorp/yamux spec.md, libp2p/specs yamux), implemented as a state machine. It processes received bytes and local calls, and passes the
+/// resulting frames and events to an <see cref="IYamuxHost"/>. The session uses no socket, clock, task or lock. Its owner must make one call at a time and
+/// supply a monotonic time. Data is passed on as it arrives, so no buffer is allocated for the length that a frame declares.
 /// </summary>
-/// <remarks>As in js-libp2p, SYN, FIN and RST are sent on zero-length window updates, never on data frames.</remarks>
+/// <remarks>The SYN, FIN and RST flags are sent on window update frames of length zero, never on data frames. js-libp2p does the same.</remarks>
 internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IYamuxHost host)
 {
     /// <summary>The protocol id used in multistream-select and in Noise early muxer negotiation.</summary>
@@ -24,7 +24,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     /// <summary>The round-trip time of the latest Yamux ping, or null if none has been measured.</summary>
     public TimeSpan? RoundTrip { get; private set; }
 
-    /// <summary>The number of open, half-open or lingering streams.</summary>
+    /// <summary>The number of streams that are open, half-closed, or closed locally and still waiting for the remote peer's FIN.</summary>
     public int StreamCount => _streams.Count;
 
     /// <summary>Whether either side has sent GoAway, after which no streams can be opened.</summary>
@@ -91,7 +91,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
-    /// Stops delivering a stream's data to the host. The stream is reset if the remote peer's FIN does not arrive within
+    /// Stops delivering a stream's data and drops any data that still arrives. The stream is reset if the remote peer's FIN does not arrive within
     /// <see cref="YamuxOptions.LingerTimeout"/>.
     /// </summary>
     public void Discard(YamuxStream stream, TimeSpan now)
@@ -102,7 +102,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
-    /// Records that the host read <paramref name="count"/> bytes from a stream's buffer. Sends a window update once half of the window has been consumed.
+    /// Records that the application read <paramref name="count"/> bytes from a stream's buffer. Sends a window update once half of the window has been
+    /// consumed.
     /// </summary>
     public void Consumed(YamuxStream stream, uint count, TimeSpan now)
     {
@@ -132,8 +133,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
-    /// Subtracts bytes that left a stream's buffer from the unread totals. Bytes count until then even if the stream was removed, because its reader may still
-    /// hold them.
+    /// Reduces the unread byte counts of the stream and the session when bytes leave the stream's buffer. Removing a stream from the session does not reduce
+    /// the counts, because the stream's reader may still hold the bytes.
     /// </summary>
     private void ReleaseUnread(YamuxStream stream, uint count)
     {
@@ -160,7 +161,9 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         Send(YamuxType.GoAway, YamuxFlags.None, 0, (uint)reason);
     }
 
-    /// <summary>Sends keep-alive pings and resets streams whose linger timeout has elapsed. Call this periodically.</summary>
+    /// <summary>
+    /// Sends keep-alive pings, and resets locally closed streams that have waited too long for the remote peer's FIN. Call this periodically.
+    /// </summary>
     /// <exception cref="YamuxException">A ping timed out.</exception>
     public void Tick(TimeSpan now)
     {
@@ -224,7 +227,10 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         host.StreamAcknowledged(stream);
     }
 
-    /// <summary>Returns the ACK flag for the first frame sent in response to the remote peer's SYN, and marks the stream as acknowledged.</summary>
+    /// <summary>
+    /// Returns the ACK flag if the remote peer opened the stream and it has not been acknowledged yet, and marks the stream as acknowledged. Otherwise, returns
+    /// no flags.
+    /// </summary>
     private YamuxFlags TakeAckFlag(YamuxStream stream)
     {
         if (!stream.Inbound || stream.Acknowledged)

@@ -9,7 +9,7 @@ internal sealed class YamuxStream(uint id, bool inbound)
     /// <summary>Whether the remote peer opened the stream.</summary>
     public bool Inbound { get; } = inbound;
 
-    /// <summary>The object that the session's host attached to the stream.</summary>
+    /// <summary>An object that the owner of the session has attached to this stream for its own use.</summary>
     public object? Host { get; set; }
 
     /// <summary>The number of bytes that may be sent before the next window update from the remote peer.</summary>
@@ -21,10 +21,10 @@ internal sealed class YamuxStream(uint id, bool inbound)
     /// <summary>The target size of the receive window, which grows through auto-tuning.</summary>
     public uint TargetWindow { get; internal set; } = YamuxOptions.InitialWindow;
 
-    /// <summary>The number of bytes that the host has consumed but that are not yet reported in a window update.</summary>
+    /// <summary>The number of bytes that the application has read but that have not yet been reported to the remote peer in a window update.</summary>
     public uint Credit { get; internal set; }
 
-    /// <summary>The number of received bytes that the host has not consumed.</summary>
+    /// <summary>The number of received bytes that the application has not read yet.</summary>
     public uint Unread { get; internal set; }
 
     /// <summary>The time of the latest window update.</summary>
@@ -39,10 +39,10 @@ internal sealed class YamuxStream(uint id, bool inbound)
     /// <summary>Whether the remote peer has sent FIN or RST.</summary>
     public bool ReadClosed { get; internal set; }
 
-    /// <summary>Whether the host has stopped reading. Incoming data is dropped and the window is not reopened.</summary>
+    /// <summary>Whether the application has stopped reading the stream. If so, incoming data is dropped and no more window updates are sent.</summary>
     public bool Discarding { get; internal set; }
 
-    /// <summary>The time at which a discarding stream is reset if the remote peer has not sent FIN.</summary>
+    /// <summary>The deadline for the remote peer's FIN after the application has stopped reading. If no FIN has arrived by then, the stream is reset.</summary>
     public TimeSpan DiscardUntil { get; internal set; }
 
     /// <summary>Whether the stream has been removed from the session.</summary>

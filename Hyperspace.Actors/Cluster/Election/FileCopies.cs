@@ -10,14 +10,17 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
-/// Copies the small files that are in neither a journal nor a store (conversations, webhooks, known peers) to the peer's database, so that the next leader can
-/// restore them. This type is not thread-safe.
+/// Copies small files from the data directory to the peer's database, so that the next leader can restore them. The files hold conversations, webhooks and
+/// known peers, which are not persisted anywhere else. This type is not thread-safe.
 /// </summary>
 /// <param name="database">The database options, including this process's term and the names of the files.</param>
 /// <param name="dataDirectory">The directory that contains the files.</param>
 public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
 {
-    /// <summary>The file that records the last term in which this directory's process was the leader. Local files are newer than that term's copies.</summary>
+    /// <summary>
+    /// The name of the file that records the last election term in which this process was the leader. Database copies from that term are not restored, because
+    /// the local files are newer.
+    /// </summary>
     internal const string TermFile = "term";
 
     private const int PartBytes = 256 * 1024;
@@ -62,8 +65,8 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     }
 
     /// <summary>
-    /// Copies all files and stores to the database, unless it already contains journal events, in which case its data may be newer. Stores that were uploaded
-    /// but never modified are left over from an interrupted start and are overwritten.
+    /// Performs the initial upload of the data directory's files and SQLite stores to the database. Does nothing if the database already contains journal
+    /// events, because the data there may be newer. Any store data left in the database by an interrupted upload is overwritten.
     /// </summary>
     /// <exception cref="System.Data.Common.DbException">The database is unavailable, or this process is no longer the leader.</exception>
     /// <exception cref="DatabaseException">Another process has already run the peer on the database without this directory's data.</exception>
@@ -98,8 +101,8 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     }
 
     /// <summary>
-    /// Restores the files from the database and deletes conversations that have no copy there, unless this directory's process was the last leader. Call this
-    /// method before the peer starts. Returns the number of restored files.
+    /// Restores the files from the database and deletes local conversations that have no copy there. If this process was also the previous leader, its files
+    /// are left unchanged. Call this method before the peer starts. Returns the number of restored files.
     /// </summary>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
     public async Task<int> RestoreAsync(CancellationToken cancellationToken)

@@ -5,8 +5,9 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
-/// Keeps the hybrid clock monotonic across failovers. Other peers keep the record with the latest timestamp, so they would ignore new prices and notes from a
-/// new leader whose clock is behind. The database clock serves as the common reference and does not have to be accurate.
+/// Stores the leader's clock in the database, so that timestamps never go backward after a failover. Other peers keep only the latest version of a record. They
+/// would therefore ignore prices and notes from a new leader whose clock is behind. The database clock serves as the common reference and does not have to be
+/// accurate.
 /// </summary>
 internal static class HybridClockTable
 {
@@ -19,7 +20,8 @@ internal static class HybridClockTable
     private const long TermMarginMs = 1000;
 
     /// <summary>
-    /// Records this process's clock as the leader's clock. Returns the latest timestamp, in Unix milliseconds, that earlier terms may have signed.
+    /// Records this process's clock as the leader's clock. Returns the latest timestamp that a previous leader may have used in a signed record, in Unix
+    /// milliseconds.
     /// </summary>
     public static async Task<ulong> BeginTermAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -39,8 +41,8 @@ internal static class HybridClockTable
     }
 
     /// <summary>
-    /// Updates the stored clock offset if the leader's clock has drifted or been adjusted. Also records the time that the clock had reached, because that time
-    /// may have been signed.
+    /// Updates the stored offset between the leader's clock and the database clock if the leader's clock has drifted or been adjusted. Also stores the time
+    /// according to the old offset, because signed records may already contain timestamps up to that time.
     /// </summary>
     public static async Task HeartbeatAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {

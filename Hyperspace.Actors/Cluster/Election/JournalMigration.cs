@@ -16,7 +16,8 @@ internal static class JournalMigration
     public const string MigratedSuffix = ".moved";
 
     /// <summary>
-    /// Records in the database whether a data directory has journal files awaiting migration, so that no other process starts the peer without them.
+    /// Records in the database whether a data directory has journal files that still need to be migrated. This prevents another process from starting the peer
+    /// without those journals.
     /// </summary>
     public static async Task RegisterPendingAsync(NpgsqlConnection connection, string dataDirectory, CancellationToken cancellationToken)
     {
@@ -30,7 +31,7 @@ internal static class JournalMigration
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Verifies that this process may start the peer from the database's current contents.</summary>
+    /// <summary>Throws if the database is still empty and another process has journal files that must be migrated first.</summary>
     /// <exception cref="DatabaseException">The database is empty, and another process has journal files awaiting migration.</exception>
     public static async Task ThrowIfPendingElsewhereAsync(
         NpgsqlConnection connection,
@@ -112,7 +113,8 @@ internal static class JournalMigration
     }
 
     /// <summary>
-    /// Returns whether the file's events are already in the database, as after an interrupted start. Returns null if the database contains different events.
+    /// Returns whether a journal file's events are already in the database, which can happen after an interrupted startup. Returns null if the database
+    /// contains different events.
     /// </summary>
     private static async Task<bool?> IsMigratedAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
     {

@@ -11,9 +11,9 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
-/// Leader election for the processes of a peer that share a database. The leader holds a PostgreSQL advisory lock, which is released when its connection
-/// closes, and a term number that acts as a fencing token. The database accepts writes only from the current term, so a leader that has unknowingly lost the
-/// lock cannot write alongside its successor.
+/// Elects a leader among the processes of a peer that share a database. The leader holds a PostgreSQL advisory lock, which is released when the leader's
+/// connection closes. Each new leader also gets a higher term number, and the database accepts writes only from the current term. A leader that has lost the
+/// lock without noticing therefore cannot write.
 /// </summary>
 public sealed class LeaderElectionLease : IAsyncDisposable
 {
@@ -42,7 +42,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     private LeaderElectionLease(DatabaseOptions database, TimeProvider time) =>
         (_database, _time, _connectionString) = (database, time, PostgresConnection.BuildConnectionString(database.Url, isPooled: false));
 
-    /// <summary>The term in which this process is the leader.</summary>
+    /// <summary>The number of the election term in which this process is the leader.</summary>
     public long Term { get; private set; }
 
     /// <inheritdoc cref="DatabaseOptions.SignedUntilMs"/>
@@ -54,8 +54,8 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     public Task Lost => _lost.Task;
 
     /// <summary>
-    /// Creates the tables and waits to become the leader. In a cluster, waits indefinitely while another process is the leader. Then migrates any journal files
-    /// in the data directory into the database.
+    /// Creates the database tables and waits until this process becomes the leader. In a cluster, this wait has no timeout. Once the process is the leader, any
+    /// journal files in its data directory are migrated to the database.
     /// </summary>
     /// <param name="database">The database options.</param>
     /// <param name="dataDirectory">The directory that contains the peer's keys. Keys are created for a new peer.</param>
@@ -115,7 +115,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
         }
     }
 
-    /// <summary>Opens this process's dedicated connection and subscribes it to lock release notifications.</summary>
+    /// <summary>Opens this process's dedicated database connection and listens on it for notifications that the leader lock was released.</summary>
     private async Task<NpgsqlConnection> ConnectAsync(CancellationToken cancellationToken)
     {
         _connection = await PostgresConnection.OpenAsync(_connectionString, cancellationToken).ConfigureAwait(false);
@@ -215,7 +215,8 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits for in-flight writes and begins a new term. Returns false if a write does not complete in time, for example because its process hangs.
+    /// Waits for database writes in progress to finish, then begins a new election term. Returns false if a write does not finish in time, for example because
+    /// the writing process hangs.
     /// </summary>
     private async Task<bool> TryBeginTermAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {

@@ -6,8 +6,8 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
-/// Accesses the <c>hyperspace.peer</c> table, which records the peer that owns the database, the formats written to it, and the current term. The term is the
-/// fencing token that blocks writes from previous leaders.
+/// Accesses the <c>hyperspace.peer</c> table. The table records which peer owns the database, which data formats were written, and the current election term.
+/// The term is the fencing token that blocks writes from previous leaders.
 /// </summary>
 internal static class PeerFencingTable
 {
@@ -83,7 +83,7 @@ internal static class PeerFencingTable
         }
     }
 
-    /// <summary>Increments the term and records the formats that this build may write. Returns the new term.</summary>
+    /// <summary>Increments the election term and records the data formats that this build may write. Returns the new term.</summary>
     public static async Task<long> BeginTermAsync(NpgsqlConnection connection, DatabaseOptions database, CancellationToken cancellationToken)
     {
         await using var begin = connection.Command(

@@ -8,8 +8,8 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Cluster.Forwarding;
 
 /// <summary>
-/// Listens on a follower's API port and forwards connections to the leader. Connections wait while there is no leader. When this process becomes the leader,
-/// the socket is handed to its own API server, so the port stays open throughout.
+/// Listens on a follower's API port and forwards connections to the leader. Connections wait while there is no leader. If this process becomes the leader, the
+/// forwarder hands the socket to the local API server, so the port never closes.
 /// </summary>
 public sealed class ApiRequestForwarder : IAsyncDisposable
 {
@@ -42,8 +42,8 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops accepting and returns the socket for this process's own API server, which must start accepting next. New connections queue until then, and
-    /// connections already waiting here are forwarded to that server.
+    /// Stops accepting connections and returns the listening socket, so that the local API server can use it. New connections queue until that server starts
+    /// accepting. Connections that were still waiting for a leader are forwarded to that server.
     /// </summary>
     public async Task<Socket> HandOverAsync()
     {
@@ -135,8 +135,8 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
     }
 
     /// <summary>
-    /// Connects to the leader's API, waiting for a leader if necessary. Returns the stream and the leader's address, which is null if this process is the
-    /// leader. On failure, returns a null stream and the reason, which is null if there is no leader.
+    /// Connects to the leader's API, waiting for a leader if necessary. On success, returns the stream and the leader's address. The address is null if this
+    /// process is the leader. On failure, returns a null stream and the reason for the failure. The reason is null if there is no leader.
     /// </summary>
     private async Task<(Stream? Server, string? Place)> ConnectToLeaderAsync(Socket caller)
     {
@@ -173,7 +173,10 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for a free connection slot, then connects to the leader. Returns a null stream if no other process is the leader by then.</summary>
+    /// <summary>
+    /// Connects to the leader, first waiting if too many connection attempts are in progress. Returns a null stream if there is no leader, or if this process
+    /// has become the leader.
+    /// </summary>
     private async Task<(Stream? Server, string? Place)> OpenAsync(CancellationToken cancellationToken)
     {
         await _connectSlots.WaitAsync(cancellationToken).ConfigureAwait(false);

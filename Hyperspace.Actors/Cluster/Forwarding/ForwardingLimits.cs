@@ -3,7 +3,7 @@ namespace Hyperspace.Actors.Cluster.Forwarding;
 /// <summary>Limits on the API connections that a follower forwards to the leader.</summary>
 public static class ForwardingLimits
 {
-    /// <summary>The maximum number of agent connections per follower. Further connections wait to be accepted.</summary>
+    /// <summary>The maximum number of API connections that one follower forwards at a time. Further connections wait to be accepted.</summary>
     public const int MaxConnections = 1024;
 
     /// <summary>The maximum number of concurrent connection attempts to the leader.</summary>
@@ -12,7 +12,9 @@ public static class ForwardingLimits
     /// <summary>The buffer size per connection and direction, in bytes. A sender waits while the buffer is full.</summary>
     public const int BufferBytes = 16 * 1024;
 
-    /// <summary>The maximum time that a connection waits for a leader before it receives HTTP 503. A killed leader is replaced within 15 s.</summary>
+    /// <summary>
+    /// The maximum time that a connection waits for a leader before it receives HTTP 503. For comparison, replacing a killed leader takes at most 15 seconds.
+    /// </summary>
     public static readonly TimeSpan LeaderWaitTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The timeout for one attempt to connect to the leader. The attempt is then retried.</summary>

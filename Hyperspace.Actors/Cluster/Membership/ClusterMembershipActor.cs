@@ -9,9 +9,9 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Cluster.Membership;
 
 /// <summary>
-/// Manages cluster membership in place of a split-brain resolver. The gateway's side of a partition survives, because the database elected the gateway. The
-/// gateway downs members that are unresponsive or disconnected, and a member that loses the gateway downs itself. As a result, a message between the two is
-/// lost only if the member is removed.
+/// Removes failed processes from the cluster, replacing Akka's split-brain resolver. In a network partition, the leader's side survives, because the leader was
+/// elected through the database. The leader downs members that are unresponsive or disconnected. A member that loses contact with the leader downs itself. A
+/// message between the leader and a member can therefore be lost only if that member is removed.
 /// </summary>
 internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
 {
@@ -51,7 +51,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Shuts down the cluster at the end of the gateway's term. Entities flush their pending events, and the process leaves the cluster. The reply is
+    /// A message that shuts down the cluster when the leader steps down. Entities write their pending events, and the process leaves the cluster. The reply is
     /// <see cref="ShutdownCompleted"/>.
     /// </summary>
     public sealed record Shutdown : IInternalMessage;

@@ -46,8 +46,8 @@ internal static class HeartbeatTable
     }
 
     /// <summary>
-    /// Terminates the database connection of a leader that holds the lock but has sent no heartbeat within the timeout. The machine of a hung process keeps the
-    /// connection open, so the lock would otherwise never be released.
+    /// Terminates the database connection of a leader that holds the lock but has sent no heartbeat within the timeout. When a process hangs, the operating
+    /// system keeps its connection open, so the lock would otherwise never be released.
     /// </summary>
     public static async Task TerminateUnresponsiveLeaderAsync(NpgsqlConnection connection, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -61,7 +61,7 @@ internal static class HeartbeatTable
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Terminates the database connections that are in the middle of a write from an earlier term.</summary>
+    /// <summary>Terminates the database connections that are still in the middle of a write that began under a previous leader.</summary>
     public static async Task TerminateStaleWritersAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var command = connection.Command(
@@ -76,8 +76,8 @@ internal static class HeartbeatTable
     }
 
     /// <summary>
-    /// Terminates the database connections of members that have been stalled in a write for longer than the timeout, because they would block readers and other
-    /// writers.
+    /// Terminates the database connection of any cluster member whose write has been stalled for longer than the timeout. A stalled write would block readers
+    /// and other writers.
     /// </summary>
     public static async Task TerminateStalledMembersAsync(NpgsqlConnection connection, TimeSpan timeout, CancellationToken cancellationToken)
     {

@@ -23,8 +23,8 @@ public sealed record ProcessInfo(string Host, int ProcessId, bool IsLeader, Date
     public long ServedCallCount { get; init; }
 
     /// <summary>
-    /// The address on which the process accepts connections from followers, including forwarded API requests. Null if it accepts none, as is the case for a
-    /// follower.
+    /// The address on which the process accepts connections from followers, including forwarded API requests. Null if the process accepts no such connections,
+    /// for example because it is a follower itself.
     /// </summary>
     public string? Address { get; init; }
 
@@ -32,7 +32,7 @@ public sealed record ProcessInfo(string Host, int ProcessId, bool IsLeader, Date
     public bool IsUnresponsive => HeartbeatAge > TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Lists the processes of the peer that uses a database, leader first. Returns an empty list if no peer has ever been started on the database.
+    /// Lists the peer's processes that are recorded in a database, leader first. Returns an empty list if no peer has ever been started on the database.
     /// </summary>
     /// <exception cref="DatabaseException">The database cannot be used.</exception>
     public static async Task<IReadOnlyList<ProcessInfo>> ListAsync(DatabaseUrl url, CancellationToken cancellationToken)

@@ -4,11 +4,14 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// A command from <see cref="OutboundCalls"/> to the process that serves a call. The receiving actor passes it to <see cref="InboundCalls"/>.
+/// A message that starts, cancels or checks a call in another process of this peer. It is sent by <see cref="OutboundCalls"/>, and the receiving actor passes
+/// it to <see cref="InboundCalls"/>.
 /// </summary>
 internal interface ICallCommand : IInternalMessage
 {
-    /// <summary>The id of the entity whose process serves the call, or an empty string for the gateway.</summary>
+    /// <summary>
+    /// The id of the entity that the call is routed to, or an empty string to route the call to the leader. The call runs in the process that hosts the entity.
+    /// </summary>
     string EntityId { get; }
 }
 
@@ -22,7 +25,8 @@ internal static class CallCommands
     public sealed record Cancel(string EntityId, long CallId) : ICallCommand;
 
     /// <summary>
-    /// Checks that a call is still running. The reply is <see cref="CallEvents.Failed"/> if the process that now hosts the entity is not serving the call.
+    /// A message that checks whether a call is still running. The reply is <see cref="CallEvents.Failed"/> if the receiving process is not running the call,
+    /// for example because the target entity has moved.
     /// </summary>
     public sealed record Check(string EntityId, long CallId) : ICallCommand;
 }
@@ -35,8 +39,8 @@ internal interface ICallEvent : IInternalMessage
 }
 
 /// <summary>
-/// A response part that may be large. The handler resumes only after the caller acknowledges a large part, so the handler's own accounting also bounds the data
-/// in transit.
+/// A part of a call's response that may be large. After sending a large part, the call's handler is paused until the caller acknowledges it. As a result, the
+/// handler's limit on response size also covers data that is still in transit between processes.
 /// </summary>
 internal interface ILargePart : IInternalMessage
 {
@@ -50,19 +54,22 @@ internal static class CallEvents
     /// <summary>Carries one part of the response.</summary>
     public sealed record PartSent(long CallId, object Part) : ICallEvent;
 
-    /// <summary>The caller's acknowledgment of a large <see cref="ILargePart"/>.</summary>
+    /// <summary>A message in which the caller acknowledges that it received a large response part. See <see cref="ILargePart"/>.</summary>
     public sealed record PartReceived : IInternalMessage;
 
     /// <summary>The call completed and all response parts were sent.</summary>
     public sealed record Completed(long CallId) : ICallEvent;
 
-    /// <summary>The call was not started because the process is leaving the cluster and the entity is about to move.</summary>
+    /// <summary>
+    /// A reply that reports that the call was not started. The receiving process is leaving the cluster, so the target entity is about to move to another
+    /// process.
+    /// </summary>
     public sealed record Declined(long CallId) : ICallEvent;
 
     /// <summary>The call failed with an <see cref="RpcStatus"/>.</summary>
     public sealed record Failed(long CallId, int Status, string Message) : ICallEvent
     {
-        /// <summary>Creates the failure for a call whose serving process has stopped or no longer hosts the entity.</summary>
+        /// <summary>Creates the failure for a call that was lost because the process running it stopped or the target entity moved.</summary>
         public static Failed Lost(long callId) =>
             new(callId, (int)RpcStatus.Unavailable, "The provider's process stopped while serving the call. Retry with the same request id.");
     }

@@ -7,21 +7,24 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Cluster.Sharding;
 
-/// <summary>This peer received a payment.</summary>
+/// <summary>An event that reports that this peer received a payment.</summary>
 internal sealed record MoneyEarned(Amount Amount) : IInternalMessage;
 
-/// <summary>This peer refunded a payment that it had received.</summary>
+/// <summary>An event that reports that this peer refunded a payment.</summary>
 internal sealed record MoneyRefunded(Amount Amount) : IInternalMessage;
 
-/// <summary>A session spent an amount.</summary>
+/// <summary>An event that reports that a session spent money.</summary>
 internal sealed record MoneySpent(Amount Amount) : IInternalMessage;
 
-/// <summary>Routes events from entities to the peer's metrics and dashboard. Both run on the gateway, so that they cover the whole peer.</summary>
+/// <summary>
+/// Routes events from entities to the peer's metrics and dashboard. The metrics and the dashboard run in the leader process, so that they cover all of the
+/// peer's processes.
+/// </summary>
 internal static class ClusterReports
 {
     /// <summary>
-    /// Reports a <see cref="MoneyEarned"/>, <see cref="MoneyRefunded"/>, <see cref="MoneySpent"/> or <see cref="Contracts.Activity"/> event. A member's unsent
-    /// reports are lost if it is killed.
+    /// Reports a <see cref="MoneyEarned"/>, <see cref="MoneyRefunded"/>, <see cref="MoneySpent"/> or <see cref="Contracts.Activity"/> event. If a cluster
+    /// member is killed, the events that it has not yet sent to the leader are lost.
     /// </summary>
     public static void Report(this ActorSystem system, object evt)
     {
@@ -53,7 +56,7 @@ internal static class ClusterReports
     }
 }
 
-/// <summary>Sends a member's reports to the gateway in batches.</summary>
+/// <summary>Sends a cluster member's metrics and dashboard events to the leader in batches.</summary>
 internal sealed class ReporterActor : HandlerActor, IWithTimers
 {
     private const int MaxBatchSize = 1000;

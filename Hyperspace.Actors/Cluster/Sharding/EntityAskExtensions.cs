@@ -11,8 +11,9 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 public static class EntityAskExtensions
 {
     /// <summary>
-    /// Sends a command to a local actor or region and waits for the reply. In a cluster, an idempotent command is resent each time a member is removed. For
-    /// other commands to a payer channel, the channel is pinned to its process until it replies.
+    /// Sends a command to a local actor or shard region and waits for the reply. In a cluster, an idempotent command is resent whenever a member is removed,
+    /// because the command may have been lost. Other commands are not resent. If such a command targets a payer channel, the channel is prevented from moving
+    /// to another process until it replies.
     /// </summary>
     /// <typeparam name="T">The type of a successful reply. A reply of another type is returned as an INTERNAL refusal.</typeparam>
     /// <param name="actor">The actor or region.</param>

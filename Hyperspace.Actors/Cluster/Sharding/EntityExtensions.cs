@@ -9,8 +9,8 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Extension methods that register entities (one actor per id) and local singletons. Both run in the leader process, except that sharded entities are
-/// distributed across the cluster (<see cref="PeerOptions.Cluster"/>).
+/// Extension methods that register entities (one actor per id) and local singletons. Sharded entities are distributed across the cluster (see
+/// <see cref="PeerOptions.Cluster"/>). All other entities and the singletons run in the leader process.
 /// </summary>
 internal static class EntityExtensions
 {
@@ -35,9 +35,8 @@ internal static class EntityExtensions
         );
 
     /// <summary>
-    /// Registers a region like <see cref="WithEntities"/>, for entities that depend only on their journal and their messages. In a cluster the entities are
-    /// sharded across all processes, so their commands and replies must be <see cref="KnownTypes"/>. A message must not have an entity id in more than one
-    /// region.
+    /// Registers a region like <see cref="WithEntities"/>, but shards the entities across all processes in a cluster. The entities must depend only on their
+    /// journal and their messages. Their commands and replies must be listed in <see cref="KnownTypes"/>. No message may be routable to more than one region.
     /// </summary>
     public static AkkaConfigurationBuilder WithShardedEntities<TKey>(
         this AkkaConfigurationBuilder builder,

@@ -5,23 +5,28 @@ using Hyperspace.Actors.Engine;
 
 namespace Hyperspace.Actors.Cluster.Sharding;
 
-/// <summary>The commands that members send to the gateway.</summary>
+/// <summary>The commands that cluster members send to the leader process (the gateway).</summary>
 internal static class GatewayCommands
 {
     /// <summary>Looks up an actor by the name of its <see cref="ActorKeys"/> class. The reply is an <see cref="ActorIdentity"/>.</summary>
     public sealed record FindActor(string Key) : IInternalMessage;
 
-    /// <summary>Asks which of the given reservations no longer have a running call. The reply is <see cref="CallsEnded"/>.</summary>
+    /// <summary>
+    /// A message that asks which of the given budget reservations belong to calls that are no longer running. The reply is <see cref="CallsEnded"/>.
+    /// </summary>
     public sealed record FindEndedCalls(IReadOnlyList<string> ReservationIds) : IInternalMessage;
 
     /// <summary>A batch of events from a member. See <see cref="ClusterReports"/>.</summary>
     public sealed record Report(object[] Events) : IInternalMessage;
 }
 
-/// <summary>The requested reservations that have no call running on the gateway.</summary>
+/// <summary>A reply that lists the budget reservations whose calls are no longer running in the leader process.</summary>
 internal sealed record CallsEnded(IReadOnlyList<string> ReservationIds) : IInternalMessage, INotInfluenceReceiveTimeout;
 
-/// <summary>The members' entry point to the gateway. Resolves the peer's singleton actors and accepts the calls that only the gateway can serve.</summary>
+/// <summary>
+/// The actor through which cluster members reach the leader process (the gateway). It looks up the peer's singleton actors and accepts the calls that only the
+/// leader can serve.
+/// </summary>
 internal sealed class GatewayActor : HandlerActor
 {
     /// <summary>The actor's name under <c>/user</c>.</summary>

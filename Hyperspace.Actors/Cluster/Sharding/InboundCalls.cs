@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Serves the <see cref="OutboundCalls"/> of other processes. A call belongs to the process, not to an entity: the entity only forwards the call so that it
-/// runs in the entity's process. This type is thread-safe.
+/// Runs the calls that the peer's other processes make through <see cref="OutboundCalls"/>. A call can be addressed to an entity, but this only selects the
+/// process. The entity forwards the call here and does not run the call itself. This type is thread-safe.
 /// </summary>
 internal sealed class InboundCalls(TimeProvider time)
 {
@@ -43,7 +43,7 @@ internal sealed class InboundCalls(TimeProvider time)
         }
     }
 
-    /// <summary>Executes a call command without waiting for the call to complete.</summary>
+    /// <summary>Handles a command that starts, cancels or checks a call. Does not wait for the call to complete.</summary>
     public void Receive(ICallCommand command, IActorRef caller)
     {
         switch (command)

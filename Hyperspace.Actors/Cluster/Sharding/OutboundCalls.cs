@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Makes calls to another process of this peer: either the process that hosts an entity or the gateway. Calls may be long-running, can be canceled, and fail if
-/// the target process stops. A response has at most a few parts. This type is thread-safe.
+/// Makes calls to another process of this peer. The target is either the leader or the process that hosts a given entity. Calls may be long-running, can be
+/// canceled, and fail if the target process stops. A response consists of at most a few messages, called parts. This type is thread-safe.
 /// </summary>
 internal sealed class OutboundCalls(TimeProvider time)
 {
@@ -77,7 +77,7 @@ internal sealed class OutboundCalls(TimeProvider time)
         }
     }
 
-    /// <summary>Calls the gateway and returns the single response part, or null if there is none.</summary>
+    /// <summary>Calls the leader process and returns its single response message, or null if there is none.</summary>
     /// <inheritdoc cref="CallAsync" path="/exception"/>
     public async Task<TResponse?> AskAsync<TResponse>(IActorRef gateway, IInternalMessage request, CancellationToken cancellationToken)
         where TResponse : class
@@ -113,18 +113,24 @@ internal sealed class OutboundCalls(TimeProvider time)
 
         public Channel<ICallEvent> Events { get; } = Channel.CreateUnbounded<ICallEvent>(new() { SingleReader = true, SingleWriter = true });
 
-        /// <summary>Whether the call has been sent. A liveness check must not overtake the call.</summary>
+        /// <summary>
+        /// Whether the call has been sent. The call is not polled until then, because the target process would report an unknown call as lost.
+        /// </summary>
         public bool IsSent
         {
             get => _isSent;
             set => _isSent = value;
         }
 
-        /// <summary>Whether the call was already pending at the previous check interval. Most calls complete sooner and are never checked.</summary>
+        /// <summary>
+        /// Whether the call has been pending long enough to be polled, which takes one full polling interval. Most calls complete sooner and are never polled.
+        /// </summary>
         public bool IsCheckDue { get; set; }
     }
 
-    /// <summary>Routes responses to their calls and polls long-running calls, because a process that stops sends no notification.</summary>
+    /// <summary>
+    /// Routes each response to the call that is waiting for it. Also polls long-running calls, because no notification arrives if the target process stops.
+    /// </summary>
     private sealed class RepliesActor : HandlerActor, IWithTimers
     {
         private readonly OutboundCalls _calls;

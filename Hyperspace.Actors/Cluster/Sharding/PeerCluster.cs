@@ -5,8 +5,8 @@ using Akka.Actor.Setup;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// A process's view of its Akka cluster (ADR-0060). The leader founds the cluster and is its gateway, and the other processes are members. The cluster shuts
-/// down when the gateway's term ends. This type is thread-safe.
+/// A process's view of its Akka cluster (ADR-0060). The leader process creates the cluster and is called the gateway. The other processes are members. The
+/// cluster shuts down when the gateway stops being the leader. This type is thread-safe.
 /// </summary>
 /// <param name="gateway">The gateway's address, or null if this process is the gateway.</param>
 /// <param name="time">The time provider.</param>
@@ -24,7 +24,7 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     /// <summary>The <see cref="GatewayActor"/>. It is set before any entity starts.</summary>
     public IActorRef Gateway { get; set; } = ActorRefs.Nobody;
 
-    /// <summary>The actor that forwards a member's reports to the gateway. See <see cref="ClusterReports"/>.</summary>
+    /// <summary>The actor that forwards a cluster member's metrics and dashboard events to the leader. See <see cref="ClusterReports"/>.</summary>
     public IActorRef Reporter { get; set; } = ActorRefs.Nobody;
 
     /// <summary>The calls that this process makes to other processes.</summary>
@@ -33,22 +33,25 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     /// <summary>The calls that this process serves for other processes.</summary>
     public InboundCalls Inbound { get; } = new(time);
 
-    /// <summary>The reservation ids of the running calls, tracked on the gateway only. A session queries them after it moves to another process.</summary>
+    /// <summary>
+    /// The ids of the budget reservations held by running calls. Only the leader process tracks them. After a session moves to another process, it uses this
+    /// set to find out which of its calls have ended.
+    /// </summary>
     public ConcurrentDictionary<string, bool> RunningCalls { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The entities in this process that may have unwritten events. They are stopped gracefully before the cluster shuts down.</summary>
     public ConcurrentDictionary<IActorRef, bool> EntitiesWithPendingEvents { get; } = new();
 
     /// <summary>
-    /// A task that completes when the next member has left or been removed and its shards are reachable elsewhere. Messages sent to that member may have been
-    /// lost.
+    /// A task that completes the next time a member leaves or is removed from the cluster. Completion is delayed until that member's shards are reachable
+    /// elsewhere. Messages sent to that member may have been lost.
     /// </summary>
     public Task NextRemoval => Volatile.Read(ref _removal).Task;
 
     /// <summary>Returns the cluster of an actor system, or null if the process is not part of a cluster.</summary>
     public static PeerCluster? For(ActorSystem system) => system.Settings.HasCluster ? system.Settings.Setup.Get<PeerCluster>().Value : null;
 
-    /// <summary>Returns the tracker of in-flight calls for a region's shards. Used on the gateway only.</summary>
+    /// <summary>Returns the object that counts the in-flight calls in each shard of a region. Used only in the leader process.</summary>
     public ShardUsageTracker GetShardUsage<TKey>() => _regions.GetOrAdd(typeof(TKey).Name, _ => new ShardUsageTracker(time));
 
     /// <summary>Completes <see cref="NextRemoval"/> and replaces it with a new task.</summary>

@@ -7,16 +7,16 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Replicates the state of a gateway actor to all members as read-only copies. Each copy is an Akka.DistributedData register that only the gateway writes,
-/// always in full.
+/// Replicates an actor's state from the leader process to all cluster members, as read-only copies. Each copy is an Akka.DistributedData register. Only the
+/// leader writes to it, and every write replaces the whole value.
 /// </summary>
 internal static class ReadCopies
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Creates the gateway's publisher, which accepts a factory for each new copy. Updates in quick succession are coalesced, and only the latest is
-    /// replicated.
+    /// Returns a delegate that the leader calls to publish new state to the cluster members. The delegate takes a function that creates the copy to send. If
+    /// several updates occur in quick succession, only the latest is sent.
     /// </summary>
     /// <param name="system">The gateway's actor system.</param>
     /// <param name="name">The name of the replicated state.</param>
@@ -27,7 +27,7 @@ internal static class ReadCopies
         return createCopy => writer.Tell(new Write(createCopy), ActorRefs.NoSender);
     }
 
-    /// <summary>Subscribes a member to a read copy. <paramref name="apply"/> is called sequentially for each update that arrives.</summary>
+    /// <summary>Subscribes a cluster member to state that the leader publishes. <paramref name="apply"/> is called for each update, one at a time.</summary>
     public static void Subscribe<TCopy>(ActorSystem system, string name, Action<TCopy> apply)
         where TCopy : IInternalMessage =>
         system.ActorOf(ActorProps.Create(() => new ReaderActor(CreateKey(name), copy => apply((TCopy)copy))), $"copy-of-{name}");

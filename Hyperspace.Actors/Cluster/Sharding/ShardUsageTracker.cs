@@ -4,8 +4,8 @@ using Hyperspace.Actors.Cluster.Transport;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Counts the in-flight calls in each shard of a region. It runs on the gateway, which all calls pass through. A starting entity treats its open calls as lost,
-/// so a shard is moved only when it has no in-flight calls. This type is thread-safe.
+/// Counts the in-flight calls in each shard of a region. Moving a shard restarts its entities, which then treat their open calls as lost. A shard is therefore
+/// moved only when it has no in-flight calls. The tracker runs in the leader process, because all calls pass through that process. This type is thread-safe.
 /// </summary>
 internal sealed class ShardUsageTracker(TimeProvider time)
 {
@@ -21,7 +21,10 @@ internal sealed class ShardUsageTracker(TimeProvider time)
     /// <summary>Returns the id of the shard that contains an entity.</summary>
     public static string GetShardId(string entityId) => Hash.ShardId(entityId);
 
-    /// <summary>Pins an entity to its process until the returned object is disposed. Waits first if the entity's shard is about to move.</summary>
+    /// <summary>
+    /// Prevents an entity from moving to another process until the returned object is disposed. If the entity's shard is already about to move, waits for the
+    /// move first.
+    /// </summary>
     public async ValueTask<IDisposable> PinAsync(string entityId, CancellationToken cancellationToken)
     {
         while (true)
@@ -42,7 +45,9 @@ internal sealed class ShardUsageTracker(TimeProvider time)
         }
     }
 
-    /// <summary>Pins an entity to its process for a duration, for a run that continues there while no caller is waiting for it.</summary>
+    /// <summary>
+    /// Prevents an entity from moving to another process for the given duration. Used when a tool keeps running after its caller has stopped waiting.
+    /// </summary>
     public void PinFor(string entityId, TimeSpan duration)
     {
         lock (_gate)
@@ -53,8 +58,8 @@ internal sealed class ShardUsageTracker(TimeProvider time)
     }
 
     /// <summary>
-    /// Blocks new calls to a shard and waits for its in-flight calls to complete. Returns true if the shard was drained, in which case new calls stay blocked
-    /// until <see cref="Release(string)"/>.
+    /// Blocks new calls to a shard and waits for its in-flight calls to complete. Returns true if they completed in time. In that case, new calls stay blocked
+    /// until <see cref="Release(string)"/> is called.
     /// </summary>
     public async Task<bool> TryHoldAsync(string shardId)
     {

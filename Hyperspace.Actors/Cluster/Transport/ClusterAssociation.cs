@@ -18,7 +18,9 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _queuedBytes;
 
-    /// <summary>Queues a message for sending. Returns false if more than the maximum message size is already queued, in which case Akka retries.</summary>
+    /// <summary>
+    /// Queues a message for sending. Returns false if the bytes already in the queue exceed the maximum message size. Akka then retries the write.
+    /// </summary>
     public override bool Write(ByteString payload)
     {
         if (Interlocked.Read(ref _queuedBytes) > ClusterLimits.MaxMessageBytes || !_sendQueue.Writer.TryWrite(payload))

@@ -7,11 +7,12 @@ internal static class ClusterLimits
     public const int ShardCount = 30;
 
     /// <summary>
-    /// The maximum number of connections per cluster port that have not yet authenticated. Each has five seconds to do so, and further connections wait.
+    /// The maximum number of unauthenticated connections on each cluster port. Each connection has five seconds to authenticate. Connections beyond the limit
+    /// wait.
     /// </summary>
     public const int MaxPendingHandshakes = 16;
 
-    /// <summary>The maximum size of a message between processes, in bytes. A session with its whole trace fits.</summary>
+    /// <summary>The maximum size of a message between processes, in bytes. The limit is large enough for a session with its complete trace.</summary>
     public const int MaxMessageBytes = 64 * 1024 * 1024;
 
     /// <summary>
@@ -21,10 +22,11 @@ internal static class ClusterLimits
     public static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The maximum time that new calls wait while a shard is drained for rebalancing. If its in-flight calls do not complete in time, the shard is not moved.
+    /// The maximum time to wait for a shard's in-flight calls to complete before the shard is moved. New calls are blocked during the wait. If the time runs
+    /// out, the shard is not moved.
     /// </summary>
     public static readonly TimeSpan ShardDrainTimeout = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The maximum time that a member waits for its read copy of the tool registry to catch up with the gateway.</summary>
+    /// <summary>The maximum time that a cluster member waits for its copy of the tool registry to catch up with the leader's registry.</summary>
     public static readonly TimeSpan ReadCopyTimeout = TimeSpan.FromSeconds(5);
 }

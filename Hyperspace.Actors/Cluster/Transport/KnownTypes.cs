@@ -55,7 +55,9 @@ internal static partial class KnownTypes
         && type.Namespace?.StartsWith("Hyperspace.Contracts", StringComparison.Ordinal) == true
         && type.Namespace != typeof(Envelope).Namespace;
 
-    /// <summary>Initialized when the first message is serialized, so that a single-process peer never scans its types.</summary>
+    /// <summary>
+    /// Holds the known types, which are collected when the first message is serialized. A single-process peer therefore never has to scan for them.
+    /// </summary>
     private static class LazyTypes
     {
         public static readonly FrozenSet<Type> Records =
@@ -66,7 +68,8 @@ internal static partial class KnownTypes
     }
 
     /// <summary>
-    /// Initialized when the first message arrives from another process, because loading all descriptors takes a tenth of a peer's startup time.
+    /// Holds the protobuf parsers, which are loaded when the first message arrives from another process. Loading them eagerly would take a tenth of a peer's
+    /// startup time.
     /// </summary>
     private static class Parsers
     {

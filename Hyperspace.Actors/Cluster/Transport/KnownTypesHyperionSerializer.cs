@@ -35,7 +35,8 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
     );
 
     /// <summary>
-    /// Precompiles the serializers for session, channel and cluster messages, so that the calls on a member's first shards do not wait for compilation.
+    /// Precompiles the serializers for session, channel and cluster messages. Otherwise the first calls that a new cluster member handles would have to wait
+    /// for compilation.
     /// </summary>
     public static void WarmUp()
     {
@@ -143,7 +144,7 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
 /// </summary>
 internal sealed class RefusingSerializer : AkkaSerializer
 {
-    /// <summary>Creates the serializer. Akka passes the settings of the replaced serializer, which are ignored.</summary>
+    /// <summary>Creates the serializer. Akka passes in the Newtonsoft.Json settings, but they are ignored.</summary>
     public RefusingSerializer(ExtendedActorSystem system, Config settings)
         : base(system) => _ = settings;
 

@@ -15,9 +15,9 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// Issues the contexts of one task type. This persistent child of <see cref="TaskTypeActor"/> selects bullets and exemplars for a run, records the selection,
-/// and later credits exactly those items with the run's outcome. Bullets are credited through the playbook. Exemplars are credited in this actor's counters,
-/// which it signs and publishes by gossip.
+/// Issues the contexts of one task type. A context is the set of playbook lessons (bullets) and example runs (exemplars) given to an agent for one run. This
+/// persistent child of <see cref="TaskTypeActor"/> records each context, and later counts the run's outcome for or against the items in it. The playbook keeps
+/// the counts for lessons. This actor keeps the counts for example runs, and signs and publishes them by gossip.
 /// </summary>
 internal sealed class ContextActor : JournaledActor, IWithTimers
 {
@@ -94,7 +94,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     protected override object WriteFailedReply =>
         new Refusal(ErrorCodes.JournalFailed, "Failed to persist the context. Check the disk or the database, then try again.");
 
-    /// <summary>Stops the actor after all pending requests are answered and all exemplars are counted.</summary>
+    /// <summary>Stops the actor after all pending requests are answered and the count of new example runs is persisted.</summary>
     private void OnStop()
     {
         _isStopping = true;
@@ -158,7 +158,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     private string CreateContextId(long now) =>
         "ctx_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{_self}\n{_state.TaskType}\n{_state.IssuedCount}\n{now}")), 0, 8);
 
-    /// <summary>Forwards a run for recording if the context that it refers to is still open, and rejects the run otherwise.</summary>
+    /// <summary>Forwards a run to be recorded. Rejects the run if its context id is unknown or was already used by another run.</summary>
     private void OnRecord(TrajectoryCommands.Record command)
     {
         if (_state.ValidateContextId(command.ContextId ?? "") is { } refusal)
@@ -201,8 +201,8 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Counts a local run if it is an exemplar. The count is persisted immediately when it reaches a checkpoint, and batched otherwise. A count that is lost in
-    /// a crash only delays the checkpoint.
+    /// Adds a local run to the count of example runs, if it qualifies as an example. The count is persisted in batches, or immediately when it is high enough
+    /// to start a new version of the example set. A count that is lost in a crash only delays that version.
     /// </summary>
     private void CountExemplar(StoredTrajectory run)
     {
@@ -234,8 +234,8 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Returns the ids of the current exemplars, with the best exemplar of each goal first. Includes <paramref name="newest"/>, which may not be in the working
-    /// set yet.
+    /// Returns the ids of all current example runs, starting with the best example for each distinct task. Includes <paramref name="newest"/>, which may not be
+    /// among the runs in memory yet.
     /// </summary>
     private IEnumerable<string> GetGrowingSet(StoredTrajectory? newest)
     {
@@ -322,7 +322,10 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
 
     private void ReportSharedEnvelopes() => Context.Parent.Tell(new TrajectoryMessages.SharedEnvelopesChanged([.. _state.Credits.Envelopes]));
 
-    /// <summary>A context request together with the fetched playbook, which is null if the playbook actor did not respond.</summary>
+    /// <summary>
+    /// A message that pairs an agent's request for lessons and examples with the playbook that was fetched for it. The playbook is null if the playbook actor
+    /// did not respond.
+    /// </summary>
     private sealed record PlaybookFetched(TrajectoryCommands.GetContext Request, PlaybookView? Playbook);
 
     private sealed class FlushExemplarCount

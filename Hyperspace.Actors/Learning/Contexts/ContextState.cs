@@ -10,30 +10,31 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// The immutable state of one task type's contexts: the contexts that await an outcome, the exemplar counters of this peer and of other peers, and the exemplar
-/// versions. Each context is credited only once.
+/// The immutable state of one task type's contexts. A context is the set of lessons and example runs given to an agent for one run. The state holds the
+/// contexts whose runs have not finished, every peer's outcome counts for example runs, and the versions of the example set. An outcome is counted only once
+/// per context.
 /// </summary>
 internal sealed record ContextState
 {
     /// <summary>
-    /// The maximum number of contexts that await an outcome; the oldest are dropped first. Also the maximum number of closed context ids that are retained to
-    /// distinguish them from unknown ids.
+    /// The maximum number of contexts whose runs have not finished yet. The oldest are dropped first. The same limit applies to the ids of finished contexts,
+    /// which are kept to distinguish a reused id from an unknown id.
     /// </summary>
     public const int MaxContexts = 1_024;
 
     /// <summary>The task type.</summary>
     public required string TaskType { get; init; }
 
-    /// <summary>The signed exemplar counters of all peers, including this peer.</summary>
+    /// <summary>The signed outcome counts for example runs from all peers, including this peer.</summary>
     public required CreditState Credits { get; init; }
 
     /// <summary>The number of contexts issued so far.</summary>
     public long IssuedCount { get; init; }
 
-    /// <summary>The versioned sets of exemplars.</summary>
+    /// <summary>The versions of the set of example runs.</summary>
     public ExemplarVersions Versions { get; init; } = ExemplarVersions.Empty;
 
-    /// <summary>This peer's exemplar counters, by trajectory id.</summary>
+    /// <summary>This peer's outcome counts for each example run, keyed by the run's id.</summary>
     public ImmutableSortedDictionary<string, ExemplarTally> Counters { get; init; } =
         ImmutableSortedDictionary.Create<string, ExemplarTally>(StringComparer.Ordinal);
 
@@ -47,7 +48,7 @@ internal sealed record ContextState
     /// <summary>Creates a state in which no context has been issued.</summary>
     public static ContextState Empty(string taskType, string self) => new() { TaskType = taskType, Credits = CreditState.Empty(self, CreditLimits.Default) };
 
-    /// <summary>Validates that an outcome can be credited to the context. Returns a refusal, or null if the context is open.</summary>
+    /// <summary>Checks that the context exists and is still waiting for its run's outcome. Returns null if so, and a refusal otherwise.</summary>
     public Refusal? ValidateContextId(string contextId) =>
         OpenContexts.Exists(context => context.ContextId == contextId) ? null
         : ClosedContextIds.Contains(contextId)
@@ -62,21 +63,19 @@ internal sealed record ContextState
         );
 
     /// <summary>
-    /// Returns the contexts that a run closes, oldest first. If the run has a context id, only that context is closed. Otherwise the run closes the contexts
-    /// that were issued to its session before it was recorded. The time check is needed because a run can be redelivered after its session has received a
-    /// context for the next run.
+    /// Returns the contexts (the issued lessons and examples) that a finished run used, oldest first. If the run has a context id, only that context is
+    /// returned. Otherwise the result contains the contexts that were issued to the run's session before the run was recorded. Later contexts belong to the
+    /// next run, and can exist if this run is delivered a second time.
     /// </summary>
     private ImmutableList<ContextHanded> FindContextsEndedBy(string? contextId, SessionId session, ulong recordedMs) =>
         contextId is not null ? OpenContexts.FindAll(context => context.ContextId == contextId)
         : session.Value.Length > 0 ? OpenContexts.FindAll(context => context.SessionId == session.Value && context.HandedMs <= recordedMs)
         : [];
 
-    /// <summary>
-    /// Returns the bullets that were issued for a run that has closed its contexts but has not been reflected on yet, or null for any other run.
-    /// </summary>
+    /// <summary>Returns the ids of the lessons that were given to a finished run that is still awaiting reflection. Returns null for any other run.</summary>
     public IReadOnlyList<string>? FindIssuedBullets(string trajectoryId) => UnreflectedRuns.Find(run => run.TrajectoryId == ToBytes(trajectoryId))?.BulletIds;
 
-    /// <summary>Creates the event for a finished run, or returns null if the run closes no context.</summary>
+    /// <summary>Creates the event that records a run's outcome for the contexts that it used. Returns null if no context is waiting for this run.</summary>
     public RunEnded? CreateRunEndedEvent(StoredTrajectory run, RunOrigin origin)
     {
         var signed = run.Parse();
@@ -97,12 +96,12 @@ internal sealed record ContextState
             };
     }
 
-    /// <summary>Returns true if adding the given number of local exemplars reaches a checkpoint.</summary>
+    /// <summary>Returns true if adding the given number of local example runs would start a new version of the example set.</summary>
     public bool ReachesCheckpoint(long added) => Versions.LocalExemplarCount + added >= Versions.NextCheckpoint;
 
     /// <summary>
-    /// Creates the event that counts <paramref name="added"/> new local exemplars. At a checkpoint, the event also includes the current exemplars from
-    /// <paramref name="growing"/>, best first.
+    /// Creates the event that adds <paramref name="added"/> to the count of local example runs. If this starts a new version of the example set, the event also
+    /// lists the current examples, best first. <paramref name="growing"/> supplies that list.
     /// </summary>
     public ExemplarsCounted CreateCountEvent(long added, Func<IEnumerable<string>> growing)
     {
@@ -162,7 +161,8 @@ internal sealed record ContextState
     }
 
     /// <summary>
-    /// Returns the state after local exemplars were counted. If there are no exemplars to put in a version, the checkpoint is postponed until the next count.
+    /// Returns the state after new local example runs were counted. If a new version of the example set is due but would be empty, it is postponed until the
+    /// next count.
     /// </summary>
     public ContextState Apply(ExemplarsCounted e)
     {
@@ -182,7 +182,7 @@ internal sealed record ContextState
         return runs.Count > MaxContexts ? runs.RemoveAt(0) : runs;
     }
 
-    /// <summary>Merges the exemplar counters of an envelope. Returns the same instance if nothing changes.</summary>
+    /// <summary>Merges a peer's signed outcome counts for example runs. Returns the same instance if nothing changes.</summary>
     public ContextState Add(SignedEnvelope envelope)
     {
         var credits = (CreditRecord.Read(envelope, TaskType, out _) ?? []).Aggregate(Credits, (state, record) => state.Merge(record));

@@ -3,13 +3,16 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>The bullets and exemplars that fit into a context's token budget.</summary>
+/// <summary>The playbook lessons and example runs that fit within an agent's token budget.</summary>
 /// <param name="Bullets">The highest-ranked bullets that fit.</param>
 /// <param name="Exemplars">The highest-ranked exemplars that fit into the remaining budget.</param>
 /// <param name="Tokens">The total token count of the bullets and exemplars.</param>
 internal sealed record FittedContext(IReadOnlyList<BulletView> Bullets, IReadOnlyList<StoredTrajectory> Exemplars, int Tokens);
 
-/// <summary>Fits bullets, then exemplars, into a token budget. Items are taken in rank order, and items that do not fit are skipped.</summary>
+/// <summary>
+/// Selects the playbook lessons and example runs that fit within a token budget. Lessons are selected first. Items are taken in rank order, and items that do
+/// not fit are skipped.
+/// </summary>
 internal static class ContextTokenBudget
 {
     /// <summary>The maximum number of exemplars when no token budget is set.</summary>
@@ -24,7 +27,7 @@ internal static class ContextTokenBudget
     // Only this many top candidates are considered, so a low-ranked item is not selected just because it is short.
     private const int MaxCandidates = 64;
 
-    /// <summary>Selects the bullets and exemplars of a context.</summary>
+    /// <summary>Selects the playbook lessons and example runs to give to an agent.</summary>
     /// <param name="bullets">The candidate bullets, best first. Bullets that have only untrusted authors are used only if there are no other bullets.</param>
     /// <param name="exemplars">The candidate exemplars, best first.</param>
     /// <param name="maxBullets">The maximum number of bullets.</param>

@@ -5,7 +5,9 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>One author's counters for one exemplar, with the signed envelope that contains them.</summary>
+/// <summary>
+/// One peer's counts of how often an example run was shown and how often success followed. Includes the signed envelope that contains the counts.
+/// </summary>
 /// <param name="TrajectoryId">The trajectory id of the exemplar.</param>
 /// <param name="Author">The id of the peer whose runs were shown the exemplar.</param>
 /// <param name="Retrieved">The number of times that the exemplar was shown to a run that has since finished.</param>
@@ -13,7 +15,7 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <param name="Envelope">The envelope that the author signed.</param>
 internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Retrieved, ulong Succeeded, SignedEnvelope Envelope)
 {
-    /// <summary>The maximum number of exemplars in one envelope.</summary>
+    /// <summary>The maximum number of example runs whose counts fit in one signed envelope.</summary>
     public const int MaxPerEnvelope = 32;
 
     /// <summary>The maximum envelope size in bytes.</summary>
@@ -25,8 +27,8 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
     private const int IdBytes = 32;
 
     /// <summary>
-    /// A total order that puts records with more evidence first. Counters only grow, so for the same author and exemplar the newer record sorts first,
-    /// regardless of timestamps.
+    /// A total order that puts records with higher counts first. Counts only grow, so an author's newer record for an example run sorts before its older
+    /// record, regardless of timestamps.
     /// </summary>
     public static IComparer<CreditRecord> MostEvidenceFirst { get; } =
         Comparer<CreditRecord>.Create(
@@ -41,7 +43,7 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         );
 
     /// <summary>
-    /// Reads the records from a verified envelope. Returns null and sets a refusal if the payload is not a valid set of credits for the task type.
+    /// Reads the outcome counts for example runs from a verified envelope. Returns null and sets a refusal if the payload is not valid for the task type.
     /// </summary>
     public static IReadOnlyList<CreditRecord>? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
     {
@@ -110,12 +112,14 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         credit.TrajectoryId.Length == IdBytes && credit.Retrieved is > 0 and <= MaxCount && credit.Succeeded <= credit.Retrieved;
 }
 
-/// <summary>The outcome counts of the runs that were shown an exemplar.</summary>
+/// <summary>Counts how often an example run was shown to an agent, and how often the agent then succeeded.</summary>
 /// <param name="Retrieved">The number of times that the exemplar was shown to a run that has since finished.</param>
 /// <param name="Succeeded">The number of those retrievals in which the run succeeded.</param>
 internal readonly record struct ExemplarTally(ulong Retrieved, ulong Succeeded)
 {
-    /// <summary>Returns the counters after adding a run that was shown the exemplar <paramref name="times"/> times.</summary>
+    /// <summary>
+    /// Returns the updated counts after a run finishes. <paramref name="times"/> is the number of times that the example was shown during that run.
+    /// </summary>
     public ExemplarTally Add(ulong times, bool success)
     {
         var added = Math.Min(times, CreditRecord.MaxCount - Retrieved);

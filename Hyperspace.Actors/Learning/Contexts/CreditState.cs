@@ -3,7 +3,7 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>The limits on the number of exemplar counters stored for a task type. There is one counter per author and exemplar.</summary>
+/// <summary>The limits on the number of outcome counters stored for a task type's example runs. Each peer has one counter per example run.</summary>
 /// <param name="MaxLocal">The maximum number of this peer's counters.</param>
 /// <param name="MaxPerAuthor">The maximum number of counters of any single other author.</param>
 /// <param name="MaxRemote">The maximum number of counters of all other authors combined.</param>
@@ -14,9 +14,9 @@ internal sealed record CreditLimits(int MaxLocal, int MaxPerAuthor, int MaxRemot
 }
 
 /// <summary>
-/// The outcomes of exemplars, as one grow-only counter per author and exemplar. A merge keeps the record with more evidence, so the result is independent of
-/// ordering, duplicates and network partitions. When the limit is reached, the author with the most counters loses the counter with the least evidence. Local
-/// counters have a separate limit.
+/// Tracks how often each example run led to success, with one grow-only counter per reporting peer and example. A merge keeps the higher count, so the result
+/// is the same despite reordering, duplicates or network partitions. When the size limit is reached, the peer with the most counters loses its smallest
+/// counter. This peer's own counters have a separate limit.
 /// </summary>
 internal sealed class CreditState
 {
@@ -48,10 +48,10 @@ internal sealed class CreditState
         _remoteCount = remoteCount;
     }
 
-    /// <summary>All records, sorted by author in ordinal order and then by descending evidence.</summary>
+    /// <summary>All records, sorted by author in ordinal order and then by count, highest first.</summary>
     public IEnumerable<CreditRecord> Records => _byAuthor.Values.SelectMany(records => records);
 
-    /// <summary>The signed envelopes of the records. This peer's envelopes come first, followed by the envelopes with the most evidence.</summary>
+    /// <summary>The signed envelopes of the records. This peer's envelopes come first, followed by the envelopes with the highest counts.</summary>
     public IEnumerable<Identity.SignedEnvelope> Envelopes =>
         Records
             .OrderByDescending(record => record.Author == _self)
@@ -77,7 +77,9 @@ internal sealed class CreditState
     /// <summary>Returns this peer's signed counters for an exemplar, or null if there are none.</summary>
     public CreditRecord? FindLocal(string trajectoryId) => _byExemplar.GetValueOrDefault(trajectoryId)?.GetValueOrDefault(_self);
 
-    /// <summary>Merges a record. Returns the same instance if the record is already known or ranks too low for a full pool.</summary>
+    /// <summary>
+    /// Merges a record. Returns the same instance if the record is already known, or if the size limit is reached and the record ranks too low to keep.
+    /// </summary>
     public CreditState Merge(CreditRecord record)
     {
         var known = _byExemplar.GetValueOrDefault(record.TrajectoryId)?.GetValueOrDefault(record.Author);
@@ -92,7 +94,10 @@ internal sealed class CreditState
             : grown.Without(last);
     }
 
-    /// <summary>Returns the record to evict, which is the last in <see cref="FairShare"/> order by author, or null if no limit is exceeded.</summary>
+    /// <summary>
+    /// Returns the record to evict, or null if no limit is exceeded. The lowest-ranked record of the author with the most records is chosen (see
+    /// <see cref="FairShare"/>).
+    /// </summary>
     private CreditRecord? FindRecordToEvict(string author)
     {
         var authorRecords = _byAuthor[author];

@@ -5,8 +5,9 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// Selects the goals to practice next: goals that succeed some of the time (the frontier filter of Agent0, arXiv:2511.16043). Goals that always succeed or
-/// always fail provide no learning signal. The result is specific to this peer, because runs are weighted by its trust in their authors.
+/// Selects the goals that an agent should practice next, where a goal is a distinct task input. Only goals that succeed some of the time are selected, because
+/// constant success or failure teaches nothing. This is the frontier filter of Agent0 (arXiv:2511.16043). The result differs between peers, because each peer
+/// weights runs by how much it trusts their authors.
 /// </summary>
 internal static class Curriculum
 {
@@ -23,7 +24,10 @@ internal static class Curriculum
 
     private const double Epsilon = 1e-9;
 
-    /// <summary>Returns the frontier goals, most valuable first. Ties are broken by descending number of attempts, then by goal.</summary>
+    /// <summary>
+    /// Returns the goals that succeed only some of the time, with success rates closest to 50% first. Ties are broken by descending number of attempts, then by
+    /// goal.
+    /// </summary>
     /// <param name="runs">The stored runs, best first.</param>
     /// <param name="getWeight">A function that returns the weight of a peer id, from 0 to 1. This peer has weight 1.</param>
     /// <param name="limit">The maximum number of goals to return.</param>
@@ -75,8 +79,8 @@ internal static class Curriculum
     }
 
     /// <summary>
-    /// Counts one author's attempts at a goal. Prefers the author's own statistics in the runs, because not every run is stored. Falls back to counting the
-    /// stored runs.
+    /// Counts one author's attempts at a goal. Uses the totals that the author reported in its runs, because this peer may not store all of those runs. Falls
+    /// back to counting the stored runs.
     /// </summary>
     private static (long Tries, long Successes) CountAttempts(IReadOnlyList<StoredTrajectory> runs)
     {

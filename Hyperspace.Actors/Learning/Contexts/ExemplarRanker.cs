@@ -10,15 +10,16 @@ internal sealed record Exemplar(StoredTrajectory Run, double Value);
 /// <summary>Ranks runs for use as examples. The ranking is deterministic and does no I/O.</summary>
 internal static class ExemplarRanker
 {
-    /// <summary>The similarity assigned to a run with an unrelated input, so that any example is better than no example.</summary>
+    /// <summary>The minimum similarity score of a run. Even a run with an unrelated input gets this score, because any example is better than none.</summary>
     private const double MinSimilarity = 0.01;
 
     // Values are rounded so that floating-point noise does not break ties.
     private const int RoundingDigits = 6;
 
     /// <summary>
-    /// Ranks all candidates by quality (Q), similarity to the input, and trust in the author. The best run of every goal comes before the second-best run of
-    /// any goal, and repairs come after runs that succeeded without repair. Runs by untrusted authors are used only if no trusted author has a candidate.
+    /// Ranks candidate runs by their quality, their similarity to the input, and the trust in their authors. For variety, the best run for each distinct task
+    /// comes before the second-best run for any task. Retries of failed runs come after other successful runs. Runs by untrusted authors are used only if no
+    /// trusted author has a candidate.
     /// </summary>
     /// <param name="bestFirst">The stored runs, best first.</param>
     /// <param name="input">The input of the new task, or null to match any input.</param>

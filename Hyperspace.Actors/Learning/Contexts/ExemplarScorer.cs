@@ -3,9 +3,9 @@ using Hyperspace.Actors.Learning.Trajectories;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// Scores the quality of a run as an example: Q(τ) = Σ success·f(τ) / Σ f(τ), summed over the tasks that were shown the run f times (arXiv:2505.00234). Failed
-/// tasks count toward the score, although failed runs are never exemplars. The score is specific to this peer, because counters are weighted by its trust in
-/// their authors.
+/// Scores a run's quality as an example, based on how often the tasks that were shown it succeeded. For a run τ, the score is Q(τ) = Σ success·f(τ) / Σ f(τ),
+/// where f(τ) is how often a task was shown the run (arXiv:2505.00234). Failed tasks lower the score, although failed runs are never used as examples
+/// themselves. The score differs between peers, because each peer weights the reported counts by how much it trusts their authors.
 /// </summary>
 /// <param name="Self">This peer's id.</param>
 /// <param name="Credits">The signed exemplar counters of all peers.</param>
@@ -21,13 +21,17 @@ internal sealed record ExemplarScorer(
     /// <summary>The score of a run that has not been shown yet.</summary>
     public const double Prior = 0.5;
 
-    /// <summary>The number of retrievals at which the observed outcomes weigh as much as <see cref="Prior"/>.</summary>
+    /// <summary>
+    /// The weight of <see cref="Prior"/> in the score. After a run has been shown this many times, the observed outcomes have the same weight as the prior.
+    /// </summary>
     public const double PriorRetrievals = 4;
 
-    /// <summary>The maximum number of retrievals that count for one author, so that no author can outvote the rest by volume.</summary>
+    /// <summary>
+    /// The maximum number of uses of an example that count from any one peer. This keeps a peer from dominating the score by reporting many uses.
+    /// </summary>
     public const ulong MaxRetrievalsPerAuthor = 32;
 
-    /// <summary>Returns the run's score, from 0 to 1. An author's counters for its own runs are ignored, unless the author is this peer.</summary>
+    /// <summary>Returns the run's score, from 0 to 1. Counts that another peer reports for its own runs are ignored.</summary>
     public double Score(StoredTrajectory run)
     {
         var (succeeded, retrieved) = (Prior * PriorRetrievals, PriorRetrievals);

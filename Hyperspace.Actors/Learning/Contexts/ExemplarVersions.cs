@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>The outcomes of the contexts that were issued from one set of exemplars.</summary>
+/// <summary>Counts the outcomes of the runs that were given examples from one version of the example set.</summary>
 /// <param name="Runs">The number of finished runs.</param>
 /// <param name="Successes">The number of those runs that succeeded.</param>
 internal readonly record struct SegmentTally(long Runs, long Successes)
@@ -15,20 +15,21 @@ internal readonly record struct SegmentTally(long Runs, long Successes)
 }
 
 /// <summary>
-/// The immutable version state of the exemplar set. A checkpoint is taken each time the number of exemplars added by this peer doubles: at 10, 20, 40 and so
-/// on. Between checkpoints, every fourth context is issued from the stable set (the previous version) and the rest from the growing set. At the next checkpoint
-/// the growing set becomes the stable set, unless its runs did worse, in which case its new exemplars are excluded. This is the database-level curation of
-/// arXiv:2505.00234, with two sets instead of five (ADR-0022).
+/// The immutable state of an A/B test that checks whether new example runs (exemplars) improve results. A checkpoint is taken each time the number of examples
+/// added by this peer doubles: at 10, 20, 40 and so on. Between checkpoints, every fourth run gets its examples from the previous version, called the stable
+/// set. The other runs get theirs from the growing set, which includes the new examples. At the next checkpoint, the growing set becomes the stable set unless
+/// its runs did worse. If they did worse, the new examples are excluded. This is the database-level curation of arXiv:2505.00234, with two sets instead of five
+/// (ADR-0022).
 /// </summary>
 internal sealed record ExemplarVersions
 {
-    /// <summary>The number of local exemplars at which the first checkpoint is taken.</summary>
+    /// <summary>The number of local example runs at which the first version of the example set is saved.</summary>
     public const int FirstCheckpoint = 10;
 
-    /// <summary>The period at which the stable set is used: one context in this many.</summary>
+    /// <summary>How often a run gets its examples from the last saved version instead of the current set. A value of 4 means every fourth run.</summary>
     public const int StableSetPeriod = 4;
 
-    /// <summary>The minimum number of finished runs that each set needs before the sets are compared.</summary>
+    /// <summary>The minimum number of finished runs that must have used each version of the example set before the versions are compared.</summary>
     public const int MinRuns = 4;
 
     /// <summary>The maximum number of exemplars in a version, and the maximum number of excluded exemplars.</summary>
@@ -40,18 +41,18 @@ internal sealed record ExemplarVersions
     public static ExemplarVersions Empty { get; } = new();
 
     /// <summary>
-    /// The number of exemplars that this peer has added, with or without a context (the database size in the paper). Exemplars from other peers are not
-    /// counted, so other peers cannot trigger a checkpoint.
+    /// The number of example runs that this peer has added, whether or not those runs were shown examples themselves. This is the "database size" in
+    /// arXiv:2505.00234. Examples from other peers are not counted, so other peers cannot trigger a new version.
     /// </summary>
     public long LocalExemplarCount { get; init; }
 
-    /// <summary>The number of checkpoints taken so far.</summary>
+    /// <summary>The version number of the example set, which increases at each checkpoint.</summary>
     public int Version { get; init; }
 
-    /// <summary>The trajectory ids in the stable set.</summary>
+    /// <summary>The ids of the example runs in the last saved version.</summary>
     public ImmutableSortedSet<string> Stable { get; init; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>The trajectory ids that were excluded because they performed worse, in order of exclusion.</summary>
+    /// <summary>The ids of the example runs that were excluded because results got worse after they were added, in order of exclusion.</summary>
     public ImmutableList<string> Excluded
     {
         get;
@@ -62,22 +63,24 @@ internal sealed record ExemplarVersions
         }
     } = [];
 
-    /// <summary>The outcomes, since the last checkpoint, of runs whose contexts came from <see cref="Stable"/>.</summary>
+    /// <summary>The outcomes of the runs that got their examples from <see cref="Stable"/> since the last checkpoint.</summary>
     public SegmentTally StableTally { get; init; }
 
-    /// <summary>The outcomes, since the last checkpoint, of runs whose contexts came from the growing set.</summary>
+    /// <summary>The outcomes of the runs since the last checkpoint that got their examples from the current set, which includes new examples.</summary>
     public SegmentTally GrowingTally { get; init; }
 
     /// <summary>The value of <see cref="LocalExemplarCount"/> at which the next checkpoint is taken.</summary>
     public long NextCheckpoint => (long)FirstCheckpoint << Math.Min(Version, 40);
 
-    /// <summary>Returns true if the context with the given sequence number is issued from <see cref="Stable"/>.</summary>
+    /// <summary>Returns true if the request with the given sequence number should get its examples from <see cref="Stable"/>.</summary>
     public bool UsesStable(long contextNumber) => !Stable.IsEmpty && contextNumber % StableSetPeriod == StableSetPeriod - 1;
 
-    /// <summary>Returns true if the exemplar can be shown in a context from the stable or the growing set.</summary>
+    /// <summary>Returns true if an example run belongs to the specified set: either the last saved version or the current set.</summary>
     public bool Allows(string trajectoryId, bool stable) => stable ? Stable.Contains(trajectoryId) : !_excludedIds.Contains(trajectoryId);
 
-    /// <summary>Records the outcome of a context's run. Contexts issued before the last checkpoint are ignored.</summary>
+    /// <summary>
+    /// Records the outcome of a run that was given examples. The outcome is ignored if the examples were selected before the last checkpoint.
+    /// </summary>
     public ExemplarVersions WithOutcome(int version, bool stable, bool success) =>
         version != Version ? this
         : stable ? this with { StableTally = StableTally.Add(success) }
@@ -87,7 +90,10 @@ internal sealed record ExemplarVersions
     public ExemplarVersions WithLocalCount(long localExemplarCount) =>
         localExemplarCount > LocalExemplarCount ? this with { LocalExemplarCount = localExemplarCount } : this;
 
-    /// <summary>Takes a checkpoint. <paramref name="growing"/> is the growing set, best first.</summary>
+    /// <summary>
+    /// Starts a new version of the example set. The new examples are kept unless they made results worse. <paramref name="growing"/> lists the current
+    /// examples, best first.
+    /// </summary>
     public ExemplarVersions Checkpoint(IEnumerable<string> growing)
     {
         var grown = growing.Where(id => Allows(id, stable: false)).Take(MaxExemplars).ToList();

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>A record that an author has signed about a bullet.</summary>
+/// <summary>A record that an author has signed about a bullet, which is one lesson in a playbook.</summary>
 internal interface IBulletRecord
 {
     /// <summary>The author's peer id.</summary>
@@ -14,9 +14,9 @@ internal interface IBulletRecord
 }
 
 /// <summary>
-/// A bounded set with one record per author and bullet. A merge keeps the higher-ranked record, which for grow-only counters is the newer record. Each author
-/// has a limit, and a full pool keeps every author's best record before any author's second-best. The result is independent of ordering and duplicates, because
-/// adding records never improves the rank of an existing record.
+/// A bounded set that holds one record per author and playbook lesson. When two records for the same pair are merged, the higher-ranked record is kept. For
+/// grow-only counters, that is the newer record. Each author has its own limit. When the set is full, every author's best record takes priority over any
+/// author's second-best. Adding a record never improves the rank of another, so the result is the same regardless of arrival order or duplicates.
 /// </summary>
 internal sealed class AuthorPool<T>
     where T : class, IBulletRecord
@@ -50,7 +50,9 @@ internal sealed class AuthorPool<T>
     /// <summary>Returns the record for an author and bullet, or null if there is none.</summary>
     public T? Find(string author, string bulletId) => _records.GetValueOrDefault((author, bulletId));
 
-    /// <summary>Merges a record. Returns the same instance if the record is already known or ranks too low for a full pool.</summary>
+    /// <summary>
+    /// Merges a record. Returns the same instance if the record is already known, or if the set is full and the record ranks too low to keep.
+    /// </summary>
     public AuthorPool<T> Merge(T record) => Merge(record, records => FairShare.Order(records, _bestFirst, r => r.Author)[^1]);
 
     /// <summary>Merges a record, using <paramref name="selectEvicted"/> to select the record to evict when the pool is over its limit.</summary>

@@ -1,6 +1,8 @@
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The weight that this peer gives each author, in thousandths. Each weight is computed once and cached. This type is not thread-safe.</summary>
+/// <summary>
+/// How much this peer trusts each author, as a weight from 0 to 1,000. Each weight is computed once and cached. This type is not thread-safe.
+/// </summary>
 /// <param name="self">This peer's id.</param>
 /// <param name="getWeight">A function that returns the weight of a peer id, from 0 to 1. The function is never called for this peer.</param>
 /// <param name="getEarnedWeight">A function that returns the earned part of a peer's weight, or null if all weight counts as earned.</param>
@@ -11,7 +13,7 @@ internal sealed class AuthorWeights(string self, Func<string, double> getWeight,
     /// <summary>This peer's id.</summary>
     public string Self => self;
 
-    /// <summary>The earned weights, which exclude provisional trust. Use these for irreversible decisions.</summary>
+    /// <summary>The weights without the provisional trust that unknown authors may receive. Use these weights for irreversible decisions.</summary>
     public AuthorWeights Earned => field ??= getEarnedWeight is null ? this : new AuthorWeights(self, getEarnedWeight);
 
     /// <summary>Creates weights that are the same for all authors.</summary>

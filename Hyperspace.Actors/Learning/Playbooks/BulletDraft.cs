@@ -2,10 +2,13 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>A run or reflection that a bullet came from, and its author.</summary>
+/// <summary>The origin of a playbook lesson: a run or a reflection on a run, together with its author.</summary>
 internal readonly record struct BulletSource(string Id, string Author);
 
-/// <summary>A mutable bullet that is assembled first from runs and then from signed records, using this peer's author weights.</summary>
+/// <summary>
+/// A mutable builder for a bullet, which is one lesson in a playbook. It collects data first from stored runs and then from peers' signed records, weighted by
+/// the trust in each author.
+/// </summary>
 internal sealed class BulletDraft(string id, string section, AuthorWeights weights)
 {
     private readonly Dictionary<string, BulletEvidence> _evidence = new(StringComparer.Ordinal);
@@ -19,8 +22,8 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     public string Section => section;
 
     /// <summary>
-    /// The spelling to display. A bullet's spellings differ only in case and spacing, but such a difference can still denote a different value. A spelling
-    /// derived from runs takes precedence, then the spelling of the author with the greatest weight. Ties are broken in ordinal order.
+    /// The text to display. Authors may write the same lesson with different case or spacing, which can matter if the text contains a parameter value. Text
+    /// that was generated from stored runs takes precedence, followed by the text of the most trusted author. Ties are broken in ordinal order.
     /// </summary>
     public string Text { get; private set; } = "";
 
@@ -32,10 +35,12 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>The runs and reflections that the bullet came from.</summary>
     public IReadOnlyCollection<BulletSource> Sources => _sources;
 
-    /// <summary>The evidence for the bullet, by author. An author that only proposed the bullet has an entry with zero counts.</summary>
+    /// <summary>
+    /// Each author's counts of how often the lesson was helpful, harmful or neutral. An author that proposed the lesson but never rated it has zero counts.
+    /// </summary>
     public IReadOnlyDictionary<string, BulletEvidence> Evidence => _evidence;
 
-    /// <summary>The bullet's tombstones, at most one per author.</summary>
+    /// <summary>The records of authors' decisions to remove this lesson, at most one per author.</summary>
     public IReadOnlyList<TombstoneRecord> Tombstones { get; set; } = [];
 
     /// <summary>
@@ -46,14 +51,14 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>Records that evidence for the bullet existed at the given time.</summary>
     public void UpdateFirstSeen(HybridTime time) => FirstSeenMs = Math.Min(FirstSeenMs, time.WallMs);
 
-    /// <summary>Marks the bullet as derived from runs and adopts the derived spelling.</summary>
+    /// <summary>Marks the lesson as generated from stored runs, and displays the generated text.</summary>
     public void MarkDerived(string text)
     {
         Text = !IsDerived || string.CompareOrdinal(text, Text) < 0 ? text : Text;
         IsDerived = true;
     }
 
-    /// <summary>Adds an author's spelling as a candidate for the displayed text.</summary>
+    /// <summary>Adds an author's version of the lesson's text as a candidate for display.</summary>
     public void AddSpelling(string spelling, string author)
     {
         var weight = weights.GetWeight(author);
@@ -66,10 +71,12 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>Adds runs or reflections that the bullet came from.</summary>
     public void AddSources(IEnumerable<BulletSource> sources) => _sources.UnionWith(sources);
 
-    /// <summary>Adds to an author's evidence.</summary>
+    /// <summary>Adds to an author's counts of helpful, harmful and neutral outcomes.</summary>
     public void AddEvidence(string author, BulletEvidence evidence) => _evidence[author] = _evidence.GetValueOrDefault(author).Plus(evidence);
 
-    /// <summary>Returns the weighted sum of all authors' evidence. Each counter of each author is capped at <see cref="Playbook.MaxCountPerAuthor"/>.</summary>
+    /// <summary>
+    /// Returns the sum of all authors' outcome counts, weighted by trust. Each count is first capped at <see cref="Playbook.MaxCountPerAuthor"/>.
+    /// </summary>
     public WeightedEvidence GetWeightedEvidence() =>
         _evidence.Aggregate(default(WeightedEvidence), (sum, entry) =>
             sum.Plus(entry.Value.CappedAt(Playbook.MaxCountPerAuthor), weights.GetWeight(entry.Key))

@@ -2,7 +2,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>One author's counters for a bullet: how often the bullet was helpful, harmful or neutral.</summary>
+/// <summary>One author's counts of how often a playbook lesson was helpful, harmful or neutral.</summary>
 internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulong Neutral)
 {
     /// <summary>The sum of the three counters.</summary>
@@ -11,10 +11,10 @@ internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulo
     /// <summary>Reads the counters from a bullet record.</summary>
     public static BulletEvidence From(BulletCount count) => new(count.Helpful, count.Harmful, count.Neutral);
 
-    /// <summary>Reads the counters that a tombstone covers.</summary>
+    /// <summary>Reads the counts that were recorded when a lesson was pruned.</summary>
     public static BulletEvidence From(EvidenceSeen seen) => new(seen.Helpful, seen.Harmful, seen.Neutral);
 
-    /// <summary>Converts the counters to the form used in a tombstone.</summary>
+    /// <summary>Converts the counts to the form that is recorded when a lesson is pruned.</summary>
     public EvidenceSeen ToSeen(string author) =>
         new()
         {
@@ -42,7 +42,8 @@ internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulo
 }
 
 /// <summary>
-/// The combined evidence of several authors, weighted by trust, in thousandths. Integers are used so that the sum does not depend on the order of addition.
+/// The outcome counts of several authors for one playbook lesson, weighted by trust and summed. Values are integers in thousandths of an outcome, so that the
+/// sum does not depend on the order of addition.
 /// </summary>
 internal readonly record struct WeightedEvidence(ulong Helpful, ulong Harmful, ulong Neutral)
 {
@@ -52,7 +53,9 @@ internal readonly record struct WeightedEvidence(ulong Helpful, ulong Harmful, u
     /// <summary>Whether any trusted author has counted the bullet as helpful or harmful.</summary>
     public bool IsProven => Helpful + Harmful > 0;
 
-    /// <summary>The share of helpful outcomes, from 0 to 1, with a prior of one helpful and one harmful outcome.</summary>
+    /// <summary>
+    /// The share of outcomes that were helpful, from 0 to 1. One helpful and one harmful outcome are added as a prior, so a lesson without outcomes scores 0.5.
+    /// </summary>
     public double Score => (double)(Helpful + Unit) / (Helpful + Harmful + (2 * Unit));
 
     /// <summary>Adds one author's evidence with the given weight.</summary>

@@ -3,7 +3,7 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>A bullet together with this peer's decision on whether to hide or prune it.</summary>
+/// <summary>A playbook lesson together with this peer's decision on whether to hide it or remove it permanently.</summary>
 /// <param name="View">The bullet as it is returned to callers.</param>
 /// <param name="Members">The ids of the near-duplicate bullets in the group, including this bullet's id.</param>
 /// <param name="Evidence">The weighted evidence of all authors, excluding evidence that tombstones cover.</param>
@@ -14,7 +14,10 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// </param>
 internal sealed record EvaluatedBullet(BulletView View, IReadOnlyList<string> Members, WeightedEvidence Evidence, bool IsHidden, bool IsToBePruned)
 {
-    /// <summary>A total order: bullets with trusted authors first, then proven bullets, then by descending score.</summary>
+    /// <summary>
+    /// A total order that puts lessons with trusted authors first. Within each group, lessons already rated helpful or harmful come first. Remaining ties are
+    /// sorted by descending score.
+    /// </summary>
     public static IComparer<EvaluatedBullet> BestFirst { get; } =
         Comparer<EvaluatedBullet>.Create(
             (a, b) =>
@@ -29,13 +32,15 @@ internal sealed record EvaluatedBullet(BulletView View, IReadOnlyList<string> Me
 }
 
 /// <summary>
-/// Decides which bullets are shown (docs/decisions, ADR-0021). A bullet without a tombstone is hidden once there is enough evidence that it is ineffective. For
-/// a bullet with a tombstone, the evidence that the tombstone covers no longer counts. That bullet stays hidden until enough new evidence from more than one
-/// author supports it.
+/// Decides which playbook lessons (bullets) are shown (ADR-0021). A lesson is hidden once enough outcomes show that it is ineffective. A peer can also prune
+/// the lesson by signing a tombstone, which records the outcomes counted so far. Those outcomes then no longer count. A pruned lesson stays hidden until enough
+/// new outcomes from more than one author support it.
 /// </summary>
 internal static class BulletPruning
 {
-    /// <summary>The minimum number of outcomes before a bullet is pruned, and the minimum number of new helpful outcomes before it is shown again.</summary>
+    /// <summary>
+    /// The minimum number of outcomes needed to prune a lesson. The same number of new helpful outcomes is needed to show a pruned lesson again.
+    /// </summary>
     public const ulong MinEvidence = 3;
 
     /// <summary>
@@ -44,15 +49,20 @@ internal static class BulletPruning
     /// </summary>
     public const int MinAuthorsToRevive = 2;
 
-    /// <summary>The combined trust, in thousandths, that the authors of tombstones need before a peer without a tombstone of its own honors them.</summary>
+    /// <summary>
+    /// The combined trust, in thousandths, that other peers need for their decision to prune a lesson to apply on this peer. Not used if this peer has pruned
+    /// the lesson itself.
+    /// </summary>
     public const ulong MinTombstoneWeight = WeightedEvidence.Unit / 2;
 
-    /// <summary>The maximum number of other authors' tombstones that are evaluated for one bullet. The most trusted authors take precedence.</summary>
+    /// <summary>
+    /// The maximum number of other peers' pruning decisions (tombstones) that are evaluated for one lesson. The most trusted peers take precedence.
+    /// </summary>
     public const int MaxTombstones = 16;
 
     private const ulong MinWeightedEvidence = MinEvidence * WeightedEvidence.Unit;
 
-    /// <summary>Evaluates a group of near duplicates. The first bullet provides the group's id and text.</summary>
+    /// <summary>Decides whether to show, hide or prune a group of nearly identical lessons. The first lesson provides the group's id and text.</summary>
     public static EvaluatedBullet Evaluate(IReadOnlyList<BulletDraft> group, AuthorWeights weights)
     {
         var (all, uncovered, isPruned) = CollectEvidence(group, weights);
@@ -67,7 +77,10 @@ internal static class BulletPruning
         );
     }
 
-    /// <summary>Returns true if there is enough evidence that a bullet is "problematic" or "unused", as defined by ACE.</summary>
+    /// <summary>
+    /// Returns true if enough outcomes show that a lesson is harmful at least as often as it is helpful, or never has any effect. The ACE paper calls these
+    /// cases "problematic" and "unused".
+    /// </summary>
     public static bool IsIneffective(WeightedEvidence evidence) =>
         evidence.IsProven
             ? evidence.Harmful >= evidence.Helpful && evidence.Helpful + evidence.Harmful >= MinWeightedEvidence
@@ -85,7 +98,10 @@ internal static class BulletPruning
         return IsIneffective(SumWeighted(uncovered, earned)) || (!isPrunedHere && IsIneffective(SumWeighted(all, earned)));
     }
 
-    /// <summary>Returns all evidence by author, the evidence that the effective tombstones do not cover, and whether any tombstone is in effect.</summary>
+    /// <summary>
+    /// Sums each author's outcome counts for a group of lessons. Returns the total counts, the counts added since the lessons were pruned, and whether any
+    /// lesson in the group is pruned.
+    /// </summary>
     private static (Dictionary<string, BulletEvidence> All, Dictionary<string, BulletEvidence> Beyond, bool IsPruned) CollectEvidence(
         IReadOnlyList<BulletDraft> group,
         AuthorWeights weights
@@ -119,8 +135,8 @@ internal static class BulletPruning
         );
 
     /// <summary>
-    /// Returns the tombstones that are in effect on this peer, or null if there are none. A local tombstone is always in effect. Other authors' tombstones are
-    /// in effect if their combined trust is high enough, unless this peer's runs support the bullet.
+    /// Returns the pruning decisions (tombstones) for a lesson that apply on this peer, or null if there are none. This peer's own decision always applies.
+    /// Other peers' decisions apply if the combined trust in those peers is high enough, unless the lesson has been helpful in this peer's runs.
     /// </summary>
     private static List<TombstoneRecord>? GetEffectiveTombstones(BulletDraft draft, AuthorWeights weights)
     {
@@ -139,7 +155,8 @@ internal static class BulletPruning
     }
 
     /// <summary>
-    /// Returns the part of an author's counters that is covered, either by this peer's tombstone or by the tombstones of authors with enough combined trust.
+    /// Returns the part of an author's outcome counts that is ignored because it predates the pruning of the lesson. Only pruning by this peer, or by peers
+    /// with enough combined trust, is considered.
     /// </summary>
     private static BulletEvidence GetCoveredEvidence(string author, List<TombstoneRecord> tombstones, AuthorWeights weights)
     {
@@ -185,7 +202,7 @@ internal static class BulletPruning
     }
 
     /// <summary>
-    /// Selects the sources to list for a bullet. Every author's first source is selected before any author's second, starting with the most trusted author.
+    /// Selects the runs and reflections to list as a lesson's sources. Authors take turns contributing one source each, starting with the most trusted author.
     /// Untrusted authors are used only if there are no trusted authors.
     /// </summary>
     private static IReadOnlyList<string> SelectSources(IReadOnlyList<BulletDraft> group, AuthorWeights weights)

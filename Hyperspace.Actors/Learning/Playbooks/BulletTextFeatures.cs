@@ -4,10 +4,10 @@ using System.Text;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// The feature vector of a bullet's text, used to detect near duplicates: counts of words, word pairs and character trigrams. The vector is identical on every
-/// peer, because it uses only integers and FNV-1a hashes. Two bullets are never near duplicates if their keywords differ in content or order; for example,
-/// "with mode=any" does not match "with mode=all". Keywords are numbers, quoted, compound or contracted words, words with a capital letter (names), and words
-/// that negate or reverse a sentence.
+/// The feature vector used to detect playbook lessons with nearly identical text. It counts words, word pairs and character trigrams. The vector is identical
+/// on every peer, because it uses only integers and FNV-1a hashes. Two lessons match only if they have the same keywords in the same order. For example, "with
+/// mode=any" does not match "with mode=all". Keywords include numbers, quoted words, compound words, contractions and capitalized words. Words that negate or
+/// reverse a sentence are also keywords.
 /// </summary>
 internal sealed class BulletTextFeatures
 {
@@ -212,7 +212,10 @@ internal sealed class BulletTextFeatures
         return new BulletTextFeatures(BuildKey(text), features);
     }
 
-    /// <summary>Returns true if the keys match and the cosine similarity is at least 0.90. The computation is exact.</summary>
+    /// <summary>
+    /// Returns true if both texts have the same keywords and a cosine similarity of at least 0.90. The comparison uses integer arithmetic, so there are no
+    /// rounding errors.
+    /// </summary>
     public bool IsNearDuplicateOf(BulletTextFeatures other)
     {
         if (Key != other.Key)

@@ -3,22 +3,22 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>One author's counters for one bullet, with the signed envelope that contains them.</summary>
+/// <summary>One author's outcome counts for one playbook lesson, together with the signed envelope that contains the counts.</summary>
 /// <param name="BulletId">The bullet's id.</param>
 /// <param name="Author">The author's peer id.</param>
 /// <param name="Count">The bullet's section, text, counters and sources. Do not modify this message.</param>
 /// <param name="Envelope">The envelope that the author signed.</param>
 internal sealed record InsightRecord(string BulletId, string Author, BulletCount Count, SignedEnvelope Envelope) : IBulletRecord
 {
-    /// <summary>The ids of the bullet's sources: the runs that the reflections refer to, or the signed envelope itself if there are none.</summary>
+    /// <summary>The ids of the runs that the lesson was drawn from. If the author listed no runs, the id of the signed envelope is used instead.</summary>
     public IReadOnlyList<string> Sources => Count.Sources.Count > 0 ? Count.Sources : [Envelope.Id];
 
     /// <summary>The author's counters.</summary>
     public BulletEvidence Evidence => BulletEvidence.From(Count);
 
     /// <summary>
-    /// A total order that puts records with more evidence first. Counters only grow, so for the same author and bullet the newer record sorts first, regardless
-    /// of timestamps.
+    /// A total order that puts records with higher counts first. Counts only grow, so an author's newer record for a lesson sorts before its older record,
+    /// regardless of timestamps.
     /// </summary>
     public static IComparer<InsightRecord> MostEvidenceFirst { get; } =
         Comparer<InsightRecord>.Create(

@@ -1,8 +1,9 @@
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// The eviction policy for this peer's bullet counters. Counters that are fully covered by a local tombstone are evicted first, because the tombstone contains
-/// their values. Otherwise the policy keeps the counters with the most evidence, and the newest counters, which have not had time to collect evidence.
+/// Chooses which of this peer's outcome counters for playbook lessons to evict. Counters that have not changed since this peer pruned the lesson are evicted
+/// first, because the pruning record contains the same values. Otherwise the highest counters are kept. The newest counters are also kept, because they have
+/// not had time to grow.
 /// </summary>
 internal static class LocalInsightEviction
 {
@@ -18,7 +19,9 @@ internal static class LocalInsightEviction
         }
     );
 
-    /// <summary>Returns the record to evict. The record's rank does not depend on the order of arrival, provided that the tombstones are the same.</summary>
+    /// <summary>
+    /// Returns the record to evict. As long as the same lessons are pruned, the choice does not depend on the order in which the records arrived.
+    /// </summary>
     /// <param name="records">The records, numbering one more than the limit.</param>
     /// <param name="findTombstone">A function that returns this peer's tombstone for a bullet, or null if there is none.</param>
     public static InsightRecord SelectRecordToEvict(IReadOnlyCollection<InsightRecord> records, Func<string, TombstoneRecord?> findTombstone)

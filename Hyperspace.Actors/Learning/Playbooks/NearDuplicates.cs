@@ -1,18 +1,22 @@
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Groups bullets that have nearly the same text (ACE, arXiv:2510.04618). Grouping is only a view: no record is rewritten, and a group splits when the bullet
-/// that held it together is removed. The algorithm is greedy in a fixed order, so every peer forms the same groups. A bullet joins the first group whose
-/// leading bullet is a near duplicate, or else starts a new group under its own id.
+/// Groups playbook lessons that have nearly the same text (ACE, arXiv:2510.04618). Each lesson joins the first group whose first lesson it closely matches, or
+/// else starts a new group. Lessons are processed in a fixed order, so every peer forms the same groups. Grouping does not modify any stored record, so a group
+/// can split again when its first lesson is removed.
 /// </summary>
 internal static class NearDuplicates
 {
-    /// <summary>The maximum number of bullets to compare, selected by amount of evidence. Each remaining bullet forms its own group.</summary>
+    /// <summary>
+    /// The maximum number of lessons to compare. The lessons with the most recorded outcomes are selected, and each remaining lesson forms its own group.
+    /// </summary>
     public const int MaxCompared = 512;
 
     /// <summary>Groups the bullets. The first bullet of each group provides the group's id and text.</summary>
     /// <param name="drafts">The bullets to group, which must be distinct.</param>
-    /// <remarks>Only bullets with evidence from trusted authors are compared, so that an untrusted author cannot change the text of a proven bullet.</remarks>
+    /// <remarks>
+    /// Only lessons that trusted authors have rated are compared. This prevents an untrusted author from replacing the text of an established lesson.
+    /// </remarks>
     public static IEnumerable<IReadOnlyList<BulletDraft>> Group(IReadOnlyList<BulletDraft> drafts)
     {
         var comparable = drafts

@@ -4,9 +4,9 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// One peer's view of a task type's playbook. Bullets derived from runs and bullets from reflections are joined by id, near duplicates are grouped, pruned
-/// bullets are hidden, and evidence is weighted by author. An author's evidence counts at most <see cref="MaxCountPerAuthor"/> times per bullet, however often
-/// it is repeated. Peers with the same records and weights build the same playbook.
+/// One peer's view of the lessons (bullets) learned for a task type. Lessons come from comparing stored runs and from reflections on individual runs, and are
+/// merged by id. Nearly identical lessons are grouped, and pruned lessons are hidden. Each author's outcome counts are capped at
+/// <see cref="MaxCountPerAuthor"/> per lesson and weighted by trust. Peers with the same records and weights build the same playbook.
 /// </summary>
 internal sealed class Playbook
 {
@@ -97,11 +97,14 @@ internal sealed class Playbook
             drafts.TryGetValue(id, out var known) ? known : drafts[id] = new BulletDraft(id, section, weights);
     }
 
-    /// <summary>Returns the section and spelling that this peer uses for a bullet, even if the bullet is hidden, or null if the bullet is unknown.</summary>
+    /// <summary>
+    /// Returns the section and exact text that this peer uses for a lesson, even if the lesson is hidden. Returns null if the lesson is unknown.
+    /// </summary>
     public (string Section, string Text)? FindSpelling(string bulletId) => _spellings.TryGetValue(bulletId, out var spelling) ? spelling : null;
 
     /// <summary>
-    /// Returns the bullet with the given id, or the bullet that represents it in a group of near duplicates. Returns null if the id is unknown.
+    /// Returns the lesson with the given id, or null if the id is unknown. If the lesson was grouped with nearly identical lessons, returns the group's
+    /// representative instead.
     /// </summary>
     public BulletView? Find(string bulletId) => _byId.GetValueOrDefault(bulletId)?.View;
 }

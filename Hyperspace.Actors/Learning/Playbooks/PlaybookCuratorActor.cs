@@ -16,9 +16,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Maintains the playbook of one task type. This persistent child of <see cref="TaskTypeActor"/> ingests stored runs and the reflections of all peers, requests
-/// reflections on local runs, prunes bullets, and answers queries from <see cref="PlaybookCuratorState"/>. Local changes are signed, persisted and published by
-/// gossip as deltas.
+/// Maintains the playbook of one task type, as a persistent child of <see cref="TaskTypeActor"/>. It receives the stored runs and the lessons that all peers
+/// report, and answers queries from <see cref="PlaybookCuratorState"/>. It also requests a reflection on each local run and prunes ineffective lessons. Local
+/// changes are signed, persisted and published by gossip.
 /// </summary>
 internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 {
@@ -168,7 +168,7 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
         );
     }
 
-    /// <summary>Returns the cached playbook, rebuilding it if the state or the trust table has changed.</summary>
+    /// <summary>Returns the cached playbook. The playbook is rebuilt first if the state or the trust in any author has changed.</summary>
     private Playbook GetPlaybook()
     {
         var version = _services.Trust?.Version ?? 0;
@@ -183,8 +183,8 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Signs, persists and publishes this peer's deltas, then invokes the callback. If the deltas come from a reflection on a run, the last delta marks that
-    /// run as reflected on. Deltas that do not change the local state are not published.
+    /// Signs, persists and publishes this peer's playbook changes (deltas), then invokes the callback. If the changes come from a reflection on a run, the last
+    /// change also records that this reflection is complete. Changes that have no effect on the local state are not published.
     /// </summary>
     private void PublishDeltas(IReadOnlyList<PlaybookDelta> deltas, Action onCompleted, ByteString? reflected = null)
     {

@@ -9,11 +9,12 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The immutable inputs from which a task type's playbook is built: the stored runs and the reflection records.</summary>
+/// <summary>The immutable inputs from which a task type's playbook is built: the stored runs, and the lessons and ratings that peers have reported.</summary>
 internal sealed class PlaybookCuratorState
 {
     /// <summary>
-    /// The maximum number of local runs that are tracked as reflected on. This far exceeds the number of runs that are redelivered after a crash.
+    /// The maximum number of local run ids that are remembered to avoid reflecting on a run twice. This far exceeds the number of runs that are redelivered
+    /// after a crash.
     /// </summary>
     public const int MaxReflectedRunIds = 1_024;
 
@@ -44,10 +45,10 @@ internal sealed class PlaybookCuratorState
     /// <summary>The stored runs, best first.</summary>
     public IReadOnlyList<StoredTrajectory> Runs { get; }
 
-    /// <summary>The counters from reflections and the tombstones from pruning.</summary>
+    /// <summary>The outcome counts and pruning decisions that peers have reported for each lesson.</summary>
     public PlaybookState Playbook { get; }
 
-    /// <summary>The signed envelopes of the stored counters and tombstones, by descending evidence.</summary>
+    /// <summary>The signed envelopes of the stored outcome counts and pruning decisions, highest counts first.</summary>
     public IReadOnlyList<SignedEnvelope> Envelopes => field ??= [.. Playbook.Envelopes];
 
     /// <summary>Creates an empty state.</summary>
@@ -64,10 +65,10 @@ internal sealed class PlaybookCuratorState
         return ReferenceEquals(playbook, Playbook) ? this : new PlaybookCuratorState(TaskType, _reflector, Runs, _derived, playbook, _reflectedRunIds);
     }
 
-    /// <summary>Returns true if the local run is among the runs that were most recently reflected on.</summary>
+    /// <summary>Returns true if this peer has recently reflected on the given local run.</summary>
     public bool HasReflected(ByteString trajectoryId) => _reflectedRunIds.Contains(trajectoryId);
 
-    /// <summary>Marks local runs as reflected on. Empty ids are ignored.</summary>
+    /// <summary>Records that this peer has reflected on the given local runs. Empty ids are ignored.</summary>
     public PlaybookCuratorState WithReflected(params IReadOnlyList<ByteString> trajectoryIds)
     {
         var reflected = _reflectedRunIds.AddRange(trajectoryIds.Where(id => !id.IsEmpty));
@@ -82,8 +83,8 @@ internal sealed class PlaybookCuratorState
     }
 
     /// <summary>
-    /// Builds the playbook with the given weights. Runs by untrusted authors are used only if there are no other runs, because fabricated runs could decide
-    /// which side of a contrast appears successful.
+    /// Builds the playbook with the given author weights. Runs by untrusted authors are used only if there are no other runs. Otherwise an attacker could
+    /// fabricate runs to make a bad tool or parameter look successful.
     /// </summary>
     public Playbook BuildPlaybook(AuthorWeights weights)
     {
@@ -96,7 +97,7 @@ internal sealed class PlaybookCuratorState
         return Playbooks.Playbook.Build(TaskType, derived.Bullets, Playbook, weights);
     }
 
-    /// <summary>Returns deltas with this peer's counters after a reflection. See <see cref="PlaybookState.Reflect"/>.</summary>
+    /// <summary>Returns the playbook changes that result from a reflection on a run. See <see cref="PlaybookState.Reflect"/>.</summary>
     public IReadOnlyList<PlaybookDelta> Reflect(Reflection reflection, string? trajectoryId, Playbook current) =>
         Playbook.Reflect(TaskType, reflection, trajectoryId, current);
 

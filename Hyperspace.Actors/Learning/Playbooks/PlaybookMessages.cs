@@ -7,8 +7,8 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 internal static class PlaybookMessages
 {
     /// <summary>
-    /// Notifies the playbook actor that a local run was recorded, and lists the bullets that were issued for the run. The run is reflected on only once, even
-    /// if this message is repeated. The parent receives <see cref="TrajectoryMessages.LocalRunReflected"/> after the reflection is persisted.
+    /// A message that notifies the playbook actor that a local run was recorded, and lists the lessons that the run was given. The actor reflects on the run
+    /// only once, even if this message is repeated. After persisting the reflection, it sends <see cref="TrajectoryMessages.LocalRunReflected"/> to its parent.
     /// </summary>
     public sealed record RunFinished(StoredTrajectory Run, IReadOnlyList<string> BulletIds);
 

@@ -5,12 +5,14 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The records in one signed playbook delta.</summary>
+/// <summary>The records in one signed update to a playbook.</summary>
 /// <param name="Insights">The bullet counters.</param>
 /// <param name="Tombstones">The tombstones of the bullets that the delta's author pruned.</param>
 internal sealed record PlaybookRecords(IReadOnlyList<InsightRecord> Insights, IReadOnlyList<TombstoneRecord> Tombstones)
 {
-    /// <summary>Reads the records from a verified envelope. Returns null and sets a refusal if the payload is not a valid delta for the task type.</summary>
+    /// <summary>
+    /// Reads the records from a verified envelope. Returns null and sets a refusal if the payload is not a valid playbook update for the task type.
+    /// </summary>
     public static PlaybookRecords? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
     {
         if (envelope.Bytes.Length > PlaybookRules.MaxEnvelopeBytes)

@@ -10,15 +10,15 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The validation rules for bullets, their counters, and tombstones.</summary>
+/// <summary>The validation rules for playbook lessons (bullets), their outcome counts and their pruning records (tombstones).</summary>
 public static partial class PlaybookRules
 {
-    /// <summary>The maximum number of insights in one reflection.</summary>
+    /// <summary>The maximum number of new lessons in one reflection.</summary>
     public const int MaxInsights = 16;
 
     /// <summary>
-    /// The maximum number of bullets, and of tombstones, in one delta. The limit is small because the whole signed envelope is stored as long as any of its
-    /// records is.
+    /// The maximum number of lessons in one playbook update. The same limit applies separately to pruning records. The limit is small because the whole signed
+    /// update must be stored while any record in it is still needed.
     /// </summary>
     public const int MaxBulletsPerDelta = 4;
 
@@ -28,10 +28,10 @@ public static partial class PlaybookRules
     /// <summary>The maximum number of sources that a bullet lists.</summary>
     public const int MaxSources = 16;
 
-    /// <summary>The maximum number of authors that a tombstone lists.</summary>
+    /// <summary>The maximum number of authors whose outcome counts are listed individually in a pruning record (tombstone).</summary>
     public const int MaxAuthorsSeen = 24;
 
-    /// <summary>The maximum size of a delta envelope in bytes.</summary>
+    /// <summary>The maximum size of a signed playbook update, in bytes.</summary>
     public const int MaxEnvelopeBytes = 12 * 1024;
 
     /// <summary>The maximum value of one author's counter.</summary>
@@ -63,8 +63,8 @@ public static partial class PlaybookRules
     public static bool IsBulletId(string? text) => text is { Length: BulletIdLength } && text.All(char.IsAsciiHexDigitLower);
 
     /// <summary>
-    /// Returns true if the string is valid bullet text: a non-empty single line within the size limit, with single spaces between words and no invisible
-    /// characters.
+    /// Returns true if the string is valid text for a lesson. The text must be a single non-empty line within the size limit. It must have single spaces
+    /// between words and no invisible characters.
     /// </summary>
     public static bool IsValidText(string? text) =>
         !string.IsNullOrWhiteSpace(text)
@@ -148,8 +148,8 @@ public static partial class PlaybookRules
     private static bool IsWithinLimits(BulletEvidence evidence) => evidence.Helpful <= MaxCount && evidence.Harmful <= MaxCount && evidence.Neutral <= MaxCount;
 
     /// <summary>
-    /// Returns true if the character is visible. Control, format and private-use characters can carry text that models read but people cannot see. Lone
-    /// surrogates are rejected as invalid text.
+    /// Returns true if the character is visible. Control, format and private-use characters are rejected, because they can hide text that a model reads but a
+    /// person cannot see. Unpaired surrogates are rejected as invalid text.
     /// </summary>
     private static bool IsVisible(Rune rune) =>
         rune != Rune.ReplacementChar
@@ -165,8 +165,8 @@ public static partial class PlaybookRules
             );
 
     /// <summary>
-    /// Returns true for letters and marks that render as blank: the blank Braille pattern, and the Default_Ignorable_Code_Point characters (Unicode
-    /// DerivedCoreProperties.txt) that their category does not already exclude.
+    /// Returns true for characters that render as blank although their Unicode category is normally visible. These are the blank Braille pattern and the
+    /// letters and marks listed as Default_Ignorable_Code_Point in Unicode's DerivedCoreProperties.txt.
     /// </summary>
     private static bool IsBlankCodePoint(int codePoint) =>
         codePoint

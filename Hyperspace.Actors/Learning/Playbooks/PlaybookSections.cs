@@ -23,6 +23,9 @@ internal static class PlaybookSections
     /// <summary>The section for any other insights.</summary>
     public const string Insights = "insights";
 
-    /// <summary>The sections in which a reflector may write free text. The other sections are parsed by programs and are derived only from runs.</summary>
+    /// <summary>
+    /// The playbook sections that may contain free-text lessons, such as those written by a model. The other sections are generated from stored runs, in a
+    /// format that programs parse.
+    /// </summary>
     public static IReadOnlyList<string> FreeTextSections { get; } = [Strategies, Pitfalls, Insights];
 }

@@ -21,9 +21,10 @@ internal sealed record PlaybookLimits(int MaxLocal, int MaxRemote, int MaxLocalT
 }
 
 /// <summary>
-/// A CRDT that holds peers' reflections on one task type. For each author and bullet it stores the latest signed grow-only counter and grow-only tombstone. The
-/// state is independent of ordering, duplicates and network partitions. Bullets derived from runs are not stored here; <see cref="IReflector"/> computes them.
-/// <see cref="Playbook"/> interprets this state and never modifies it.
+/// A CRDT that holds all peers' ratings of the playbook lessons (bullets) for one task type. For each author and lesson, it stores the latest signed outcome
+/// counts and the latest pruning record (tombstone). Both only grow, so the state is the same despite reordering, duplicates or network partitions. Lessons
+/// generated from stored runs are not kept here; <see cref="IReflector"/> computes them. The <see cref="Playbook"/> class reads this state and never modifies
+/// it.
 /// </summary>
 internal sealed class PlaybookState
 {
@@ -50,14 +51,14 @@ internal sealed class PlaybookState
     /// <summary>This peer's id.</summary>
     public string Self { get; }
 
-    /// <summary>All counters, by descending evidence.</summary>
+    /// <summary>All authors' outcome counts, highest first.</summary>
     public IReadOnlyList<InsightRecord> Records => field ??= [.. _local.Records.Concat(_remote.Records).Order(InsightRecord.MostEvidenceFirst)];
 
-    /// <summary>All tombstones, by descending amount of covered evidence.</summary>
+    /// <summary>All records of pruned lessons, starting with those that are based on the most outcomes.</summary>
     public IReadOnlyList<TombstoneRecord> Tombstones =>
         field ??= [.. _localTombstones.Records.Concat(_remoteTombstones.Records).Order(TombstoneRecord.MostCoveredFirst)];
 
-    /// <summary>The distinct signed envelopes of the stored records, by descending evidence.</summary>
+    /// <summary>The distinct signed envelopes of the stored records, highest outcome counts first.</summary>
     public IEnumerable<SignedEnvelope> Envelopes =>
         Records
             .Select(record => record.Envelope)
@@ -81,7 +82,9 @@ internal sealed class PlaybookState
     public PlaybookState Merge(SignedEnvelope envelope, string taskType, out Refusal? refusal) =>
         PlaybookRecords.Read(envelope, taskType, out refusal) is { } records ? Merge(records) : this;
 
-    /// <summary>Merges the records. Returns the same instance if all of them are already known or rank too low for a full pool.</summary>
+    /// <summary>
+    /// Merges the records. Returns the same instance if every record is either already known or ranked too low to fit within the size limits.
+    /// </summary>
     public PlaybookState Merge(PlaybookRecords records)
     {
         var (local, remote, localTombstones, remoteTombstones) = (_local, _remote, _localTombstones, _remoteTombstones);
@@ -109,8 +112,9 @@ internal sealed class PlaybookState
     }
 
     /// <summary>
-    /// Returns valid deltas with the absolute values of this peer's counters after a reflection, or an empty list if nothing changes. A run counts only once
-    /// per bullet. Tags on bullets that have no reflection record are ignored, because derived bullets are credited by the runs themselves.
+    /// Returns the playbook changes that result from a reflection on a run, or an empty list if nothing changes. The changes contain this peer's new totals,
+    /// not increments. A run counts only once per lesson. Ratings are ignored for lessons that were only generated from stored runs, because those lessons are
+    /// scored directly from the runs.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="reflection">The new insights and the tags of existing bullets.</param>
@@ -172,9 +176,9 @@ internal sealed class PlaybookState
     }
 
     /// <summary>
-    /// Returns a delta with this peer's tombstones for ineffective bullets, or null if nothing changes. Only evidence from authors with earned trust counts,
-    /// because a tombstone is permanent and provisional trust is not. Local tombstones are never evicted. When their pool is full, ineffective bullets are
-    /// hidden based on their counters alone.
+    /// Returns a playbook change that prunes ineffective lessons, or null if nothing changes. Pruning is permanent, so outcomes from authors that are only
+    /// provisionally trusted do not count. This peer never evicts its own pruning records (tombstones). Once it has the maximum number, further ineffective
+    /// lessons are only hidden, based on their outcome counts.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="current">The playbook built from this state.</param>

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>A record that an author pruned a bullet, with the evidence behind that decision and the signed envelope.</summary>
+/// <summary>A signed record that an author pruned a lesson from the playbook. It includes the outcome counts that led to the decision.</summary>
 internal sealed class TombstoneRecord : IBulletRecord
 {
     private readonly FrozenDictionary<string, BulletEvidence> _seen;
@@ -30,8 +30,8 @@ internal sealed class TombstoneRecord : IBulletRecord
     public SignedEnvelope Envelope { get; }
 
     /// <summary>
-    /// A total order that puts tombstones that cover more evidence first. A tombstone only grows, so for the same author and bullet the newer tombstone sorts
-    /// first.
+    /// A total order that puts the tombstones that record the most outcomes first. The counts in a tombstone only grow, so an author's newer tombstone for a
+    /// lesson sorts before its older one.
     /// </summary>
     public static IComparer<TombstoneRecord> MostCoveredFirst { get; } =
         Comparer<TombstoneRecord>.Create(
@@ -45,9 +45,9 @@ internal sealed class TombstoneRecord : IBulletRecord
         );
 
     /// <summary>
-    /// Creates a tombstone that covers the given counters and everything that <paramref name="previous"/> covers, including counters that have since been
-    /// evicted. Returns null if nothing changes. The tombstone always lists its own author if that author has counters, and never covers less than the previous
-    /// tombstone.
+    /// Creates a pruning record (tombstone) that contains the given outcome counts. All counts from <paramref name="previous"/> are carried over, even if the
+    /// original counters have since been evicted. No count ever decreases. The counts of the tombstone's own author, if any, are always listed individually.
+    /// Returns null if nothing changes.
     /// </summary>
     /// <param name="bulletId">The bullet's id.</param>
     /// <param name="records">The counters of trusted authors to cover. Only evidence beyond these values will count afterward.</param>
@@ -84,10 +84,13 @@ internal sealed class TombstoneRecord : IBulletRecord
         return tombstone;
     }
 
-    /// <summary>Returns the part of an author's counters that this tombstone covers. Authors that are not listed share one entry.</summary>
+    /// <summary>
+    /// Returns an author's outcome counts as they were when the lesson was pruned. Authors that the tombstone does not list individually all get the same
+    /// shared counts.
+    /// </summary>
     public BulletEvidence GetCoveredEvidence(string author) => _seen.TryGetValue(author, out var seen) ? seen : _unlistedAuthors;
 
-    /// <summary>Returns the covered counters of an author, or null if the tombstone does not list the author.</summary>
+    /// <summary>Returns an author's outcome counts as they were when the lesson was pruned, or null if the tombstone does not list the author.</summary>
     public BulletEvidence? FindListedEvidence(string author) => _seen.TryGetValue(author, out var seen) ? seen : null;
 
     private ulong GetTotalCovered() => _seen.Values.Aggregate(_unlistedAuthors.Total, (sum, seen) => sum + seen.Total);

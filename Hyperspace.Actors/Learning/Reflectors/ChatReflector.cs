@@ -4,8 +4,8 @@ using Microsoft.Extensions.AI;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// Reflects on a run by using a chat model. For a failed run, the model is called up to <see cref="MaxRounds"/> times to check and refine its response (ACE,
-/// arXiv:2510.04618). For any other run, it is called once. Concurrent calls are limited, and each call has a timeout.
+/// Uses a chat model to draw lessons from a run. For a failed run, the model is called up to <see cref="MaxRounds"/> times to check and refine its response
+/// (ACE, arXiv:2510.04618). For any other run, the model is called once. Concurrent calls are limited, and each call has a timeout.
 /// </summary>
 internal sealed class ChatReflector : IRunReflector, IDisposable
 {

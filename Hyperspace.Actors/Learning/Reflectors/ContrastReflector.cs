@@ -5,12 +5,15 @@ using Hyperspace.Actors.Replication;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// Derives bullets without a model by contrasting successful runs with failed runs. The bullets state which tool and provider to call, which parameters matter,
-/// and which errors to expect. This is a deterministic, counting-only version of the ACE reflector (arXiv:2510.04618).
+/// Derives playbook lessons by comparing successful runs with failed runs, without using a model. The lessons state which tool and provider to call, which
+/// parameters matter, and which errors to expect. This is a deterministic version of the reflector in the ACE paper (arXiv:2510.04618) that relies only on
+/// counting.
 /// </summary>
 internal sealed class ContrastReflector : IReflector
 {
-    /// <summary>The maximum number of failed runs, and of other runs, to compare. Each author's best runs are selected first.</summary>
+    /// <summary>
+    /// The maximum number of runs to compare. The limit applies separately to failed runs and to all other runs. Each author's best runs are selected first.
+    /// </summary>
     public const int MaxRuns = 512;
 
     /// <inheritdoc/>
@@ -58,8 +61,8 @@ internal sealed class ContrastReflector : IReflector
         FairShare.Order(runs, StoredTrajectory.BestFirst, run => run.Author).Take(MaxRuns);
 
     /// <summary>
-    /// Derives a bullet for each choice of tool or provider. The bullet recommends the choice if any run succeeded with it, and warns against it if all of its
-    /// runs failed while other runs succeeded.
+    /// Derives a lesson for each tool or provider that the runs used. The lesson recommends the tool or provider if any run succeeded with it. The lesson warns
+    /// against it if every run that used it failed while other runs succeeded.
     /// </summary>
     private static IEnumerable<DerivedBullet> DeriveChoices(
         string section,
@@ -113,7 +116,8 @@ internal sealed class ContrastReflector : IReflector
     }
 
     /// <summary>
-    /// Describes a missing parameter or a parameter value that occurs in all failing calls and in no successful call. Returns an empty string if there is none.
+    /// Describes what all failing calls have in common that no successful call has: either a missing parameter or a particular parameter value. Returns an
+    /// empty string if there is no such condition.
     /// </summary>
     private static string DescribeFailureCondition(IReadOnlyList<RunToolCall> failing, IReadOnlyList<RunToolCall> succeeding)
     {

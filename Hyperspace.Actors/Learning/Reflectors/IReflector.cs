@@ -2,7 +2,7 @@ using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>A bullet that is derived from stored runs.</summary>
+/// <summary>A playbook lesson that is computed from the stored runs.</summary>
 /// <param name="Section">The section name: "tools", "providers", "parameters" or "pitfalls".</param>
 /// <param name="Text">The advice, as one sentence.</param>
 /// <param name="Helpful">The runs that support the bullet.</param>
@@ -17,8 +17,8 @@ internal sealed record DerivedBullet(
 );
 
 /// <summary>
-/// Derives bullets from runs. An implementation must be a pure function of the set of runs, so that peers with the same runs have the same playbook regardless
-/// of arrival order.
+/// Derives playbook lessons (bullets) from runs. An implementation must be a pure function of the set of runs. Peers with the same runs then have the same
+/// playbook, regardless of the order in which the runs arrived.
 /// </summary>
 internal interface IReflector
 {

@@ -3,28 +3,28 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>A finished local run that is ready for reflection.</summary>
+/// <summary>A finished local run that is ready to be analyzed for lessons.</summary>
 /// <param name="TaskType">The task type.</param>
 /// <param name="Run">The run as it was signed, with secrets redacted.</param>
 /// <param name="UsedBullets">The bullets that were issued for the run.</param>
 internal sealed record FinishedRun(string TaskType, StoredTrajectory Run, IReadOnlyList<BulletView> UsedBullets);
 
 /// <summary>
-/// The ACE reflector (arXiv:2510.04618), which decides whether each bullet used in a run was helpful and proposes new bullets. For bullets that are derived
-/// from all runs together, see <see cref="IReflector"/>.
+/// Analyzes one run to decide whether each playbook lesson (bullet) that it used was helpful, and proposes new lessons. This is the reflector of the ACE paper
+/// (arXiv:2510.04618). For lessons that are derived from all runs together, see <see cref="IReflector"/>.
 /// </summary>
 internal interface IRunReflector
 {
-    /// <summary>Reflects on one run. Any exception is treated as a failed reflection and does not count against the run.</summary>
+    /// <summary>Analyzes one run. If this method throws, only the analysis is treated as failed, and the run's own outcome is unaffected.</summary>
     Task<Reflection> ReflectAsync(FinishedRun finished, CancellationToken cancellationToken);
 }
 
 /// <summary>
-/// A reflector that needs no model. Every bullet used in a successful run is tagged as helpful, and every bullet used in a failed run as harmful.
+/// Rates playbook lessons without a model. Every lesson used in a successful run is rated helpful, and every lesson used in a failed run is rated harmful.
 /// </summary>
 internal sealed class OutcomeReflector : IRunReflector
 {
-    /// <summary>Returns the effect that the run's outcome implies for the bullets that it used.</summary>
+    /// <summary>Returns the rating for the lessons that a run used: helpful if the run succeeded, harmful if it failed, and neutral otherwise.</summary>
     public static BulletEffect GetEffect(StoredTrajectory run) =>
         run.IsSuccess ? BulletEffect.Helpful
         : run.IsFailure ? BulletEffect.Harmful

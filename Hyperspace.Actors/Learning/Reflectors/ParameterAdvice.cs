@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// A bullet in the "parameters" section, in a format that both people and programs can read. Examples: <c>Call docs-search with mode="any"; mode="all", or
-/// leaving it out, failed.</c> and <c>Call docs-search without mode; mode="all" failed.</c>
+/// A playbook lesson about how to set a tool's parameter, in a format that both people and programs can read. Examples: <c>Call docs-search with mode="any";
+/// mode="all", or leaving it out, failed.</c> and <c>Call docs-search without mode; mode="all" failed.</c>
 /// </summary>
 /// <param name="Tool">The tool's name, without its provider.</param>
 /// <param name="Key">The parameter name.</param>

@@ -84,7 +84,9 @@ internal static class ParameterContrast
         return runs;
     }
 
-    /// <summary>Returns true if a parameter has a different value in most calls, which indicates data and not a setting.</summary>
+    /// <summary>
+    /// Returns true if a parameter has a different value in most calls. Such a parameter probably carries input data, such as a query, instead of a setting.
+    /// </summary>
     private static bool IsNearUnique(IReadOnlyList<RunToolCall> good, IReadOnlyList<RunToolCall> bad, string key)
     {
         var values = good.Concat(bad).Select(call => call.Parameters!.GetValueOrDefault(key)).Where(value => value is not null).ToList();

@@ -2,7 +2,7 @@ using Hyperspace.Actors.Learning.Playbooks;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>The effect of a bullet on a run that used it. These are the tags of the ACE reflector (arXiv:2510.04618).</summary>
+/// <summary>The effect of a playbook lesson (bullet) on a run that used it. The values correspond to the tags in the ACE paper (arXiv:2510.04618).</summary>
 internal enum BulletEffect
 {
     /// <summary>The bullet had no effect on the run.</summary>
@@ -15,16 +15,16 @@ internal enum BulletEffect
     Harmful,
 }
 
-/// <summary>A bullet that a run used, and its effect on that run.</summary>
+/// <summary>A rating of how one playbook lesson affected a run that used it.</summary>
 internal sealed record BulletTag(string BulletId, BulletEffect Effect);
 
-/// <summary>A one-sentence lesson from a reflection.</summary>
+/// <summary>A one-sentence lesson that was drawn from a run.</summary>
 /// <param name="Section">The playbook section for the insight.</param>
 /// <param name="Text">The sentence, which must satisfy <see cref="PlaybookRules.IsValidText"/>.</param>
 /// <param name="Effect">The effect implied by the run's outcome, or null if the insight is only a proposal.</param>
 internal sealed record Insight(string Section, string Text, BulletEffect? Effect);
 
-/// <summary>The result of reflecting on one run: tags for the bullets that it used, and new insights.</summary>
+/// <summary>The result of analyzing one run: a rating (tag) for each playbook lesson that the run used, and any new lessons (insights).</summary>
 internal sealed record Reflection(IReadOnlyList<BulletTag> Tags, IReadOnlyList<Insight> Insights)
 {
     /// <summary>A reflection with no tags and no insights.</summary>

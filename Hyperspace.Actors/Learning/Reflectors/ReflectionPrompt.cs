@@ -6,7 +6,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// Builds the reflection prompt for a run. The run's content is treated as untrusted data and is embedded as JSON inside a tag that the JSON cannot close.
+/// Builds the prompt that asks a model to draw lessons from a run. The run's content is untrusted, so it is embedded as JSON inside a tag. The JSON is escaped
+/// so that it cannot contain the closing tag.
 /// </summary>
 internal static class ReflectionPrompt
 {

@@ -17,9 +17,9 @@ internal static class ReflectionResponseParser
     private static readonly JsonDocumentOptions JsonOptions = new() { MaxDepth = 8 };
 
     /// <summary>
-    /// Parses a response. Returns null and sets a reason if the response does not have the requested format. A bullet that was in the prompt but is not tagged
-    /// is neutral, and a bullet that was not in the prompt is tagged by the run's outcome. Insights with invalid text, or in sections reserved for derived
-    /// bullets, are dropped.
+    /// Parses a model's response. Returns null and sets a reason if the response does not have the requested format. A lesson that was in the prompt but that
+    /// the model did not rate is neutral. A lesson that was left out of the prompt is rated by the run's outcome. New lessons are dropped if their text is
+    /// invalid or their section does not allow free text.
     /// </summary>
     public static Reflection? Parse(string response, FinishedRun finished, out string reason)
     {

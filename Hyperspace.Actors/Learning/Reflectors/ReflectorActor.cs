@@ -7,8 +7,9 @@ using Hyperspace.Actors.Models;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// Reflects on the finished local runs of one task type, one at a time on a background task, and replies with each reflection. A run is rated by its outcome
-/// alone if it is the oldest in an overflowing queue, if the reflector fails, or if the actor stops first. Every run therefore credits its bullets.
+/// Analyzes the finished local runs of one task type and replies with the resulting lessons and ratings. Runs are analyzed one at a time on a background task.
+/// If the analysis fails or the actor stops first, the lessons that a run used are rated by its outcome alone. The same applies to the oldest waiting run when
+/// the queue overflows. Every run therefore produces ratings.
 /// </summary>
 internal sealed class ReflectorActor : HandlerActor
 {

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>A tool step of a run, reduced to the data that reflection needs.</summary>
+/// <summary>One tool call in a run, reduced to the data that is needed to derive lessons.</summary>
 /// <param name="Run">The run that contains the step.</param>
 /// <param name="Id">The tool id as it appears in the step: <c>{peerId}/{name}</c>, or only the name.</param>
 /// <param name="Ok">Whether the step succeeded.</param>
@@ -28,7 +28,9 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
     /// <summary>The provider's peer id, or an empty string if the step has no provider.</summary>
     public string Provider { get; } = Id.Value[..Math.Max(0, Id.Value.LastIndexOf('/'))];
 
-    /// <summary>Returns the tool calls of a run. Steps whose names are not valid tool ids are skipped, because bullets quote these names.</summary>
+    /// <summary>
+    /// Returns the tool calls of a run. Steps whose names are not valid tool ids are skipped, because the names are copied into the text of playbook lessons.
+    /// </summary>
     public static IEnumerable<RunToolCall> FromRun(StoredTrajectory run) =>
         from step in run.Parse().Steps.Where(step => step.Kind.Equals("tool", StringComparison.OrdinalIgnoreCase)).TakeLast(MaxCalls)
         where ToolName().IsMatch(step.Name)

@@ -7,7 +7,10 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 /// <summary>Identifies the run that a reflection refers to.</summary>
 internal static class TrajectoryReference
 {
-    /// <summary>Returns the trajectory id if the execution is an id or a JSON object with a <c>trajectoryId</c> property. Returns null for free text.</summary>
+    /// <summary>
+    /// Extracts a run's id from a caller's description of the run. The description can be the id itself or a JSON object with a <c>trajectoryId</c> property.
+    /// Returns null for free text.
+    /// </summary>
     public static string? FindId(string? execution)
     {
         if (execution is null || TrajectoryRules.IsTrajectoryId(execution))

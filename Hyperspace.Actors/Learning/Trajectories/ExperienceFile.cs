@@ -43,7 +43,7 @@ internal static class ExperienceFile
     // The session column was added after its table, so existing files may lack it.
     private const string HasSessionColumnQuery = "SELECT count(*) FROM pragma_table_info('unfinished') WHERE name = 'session'";
 
-    /// <summary>The tables that are mirrored to the peer's database, if the peer has one. All tables are mirrored.</summary>
+    /// <summary>The tables of this file that are mirrored to the peer's PostgreSQL database, if it has one. The list includes every table.</summary>
     public static SharedStore Shared { get; } =
         new(
             FileName,
@@ -99,7 +99,10 @@ internal static class ExperienceFile
         SqliteConnection.ClearPool(pooled);
     }
 
-    /// <summary>Returns the row numbers of the task type's authors that satisfy <paramref name="isTrusted"/>, as a JSON array for <c>json_each</c>.</summary>
+    /// <summary>
+    /// Returns the database keys of the task type's authors for which <paramref name="isTrusted"/> returns true. The result is a JSON array for use with
+    /// SQLite's <c>json_each</c>.
+    /// </summary>
     public static string GetTrustedAuthorsJson(SqliteConnection connection, SqliteTransaction? transaction, long taskType, Func<string, bool>? isTrusted)
     {
         var numbers = new List<long>();

@@ -283,7 +283,8 @@ internal sealed class ExperienceStore : IExperienceStore
     }
 
     /// <summary>
-    /// Writes the runs that an older version acknowledged but had not yet included in its copy of the file. Their post-processing is repeated.
+    /// Restores the runs that an older version saved in the peer's database but not in its backup of the SQLite file. The restored runs are post-processed
+    /// again.
     /// </summary>
     private void ReplayLegacyRuns(IReadOnlyList<byte[]> records)
     {

@@ -1,9 +1,12 @@
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Tracks how often this peer has attempted each goal, including attempts whose runs are no longer stored.</summary>
+/// <summary>Tracks how often this peer has attempted each goal (a distinct task input). The counts include attempts whose runs are no longer stored.</summary>
 internal sealed partial class ExperienceWriter
 {
-    /// <summary>Saves the attempt counters of a run's goal. A later run can have the same attempt number if an attempt in between was rolled back.</summary>
+    /// <summary>
+    /// Saves the attempt counts for a run's goal. Stored counts with the same number of attempts are overwritten, because that number is reused after an
+    /// attempt is rolled back.
+    /// </summary>
     private void SaveAttempts(long taskType, StoredTrajectory run)
     {
         using var upsert = Command(

@@ -15,13 +15,15 @@ internal sealed partial class ExperienceWriter
     // The effective limit per task type, which is lowered when all task types together exceed the global limit.
     private int _perTaskTypeLimit;
 
-    /// <summary>Returns the ids of a task type's most recently evicted runs since startup. This method is thread-safe.</summary>
+    /// <summary>
+    /// Returns the ids of the runs that were most recently evicted from a task type. Only evictions since startup are included. This method is thread-safe.
+    /// </summary>
     public IdSet GetEvictedIds(long taskType) => _evicted.GetValueOrDefault(taskType)?.All ?? IdSet.Empty;
 
     /// <summary>
-    /// Evicts runs to keep a task type within its limits. Every author's best run ranks before any author's second-best, so an author that floods the store
-    /// displaces only its own runs. Half of the capacity is reserved for trusted authors. As long as trust does not change, the result does not depend on when
-    /// eviction runs.
+    /// Evicts runs to keep a task type within its limits. Every author's best run takes priority over any author's second-best. An author that floods the store
+    /// therefore displaces only its own runs. Half of the capacity is reserved for trusted authors. Unless trust changes, the same runs are kept no matter when
+    /// this method is called.
     /// </summary>
     private void Evict(long taskType, bool isLocal)
     {
@@ -126,8 +128,8 @@ internal sealed partial class ExperienceWriter
     }
 
     /// <summary>
-    /// Deletes authors that have no runs. Identities are free to create, so this is done whenever the number of new authors may have reached the run limit of a
-    /// task type.
+    /// Deletes authors that have no runs. Anyone can create identities for free, so the authors table would otherwise grow without limit. This method is called
+    /// each time the number of new authors may have reached the maximum number of runs per task type.
     /// </summary>
     private void DeleteUnusedAuthors()
     {
@@ -137,7 +139,7 @@ internal sealed partial class ExperienceWriter
         _newAuthors = 0;
     }
 
-    /// <summary>Evicts the oldest bodies of other peers' runs. The compact records are kept.</summary>
+    /// <summary>Evicts the full content of large runs from other peers, oldest first. The shortened version of each run is kept.</summary>
     private void EvictBodies()
     {
         if (!_addedBodies)

@@ -6,8 +6,8 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Performs the transactional writes of the experience store. This type is not thread-safe. Limits can be exceeded slightly, so that a task type's rows are
-/// ranked once for many inserts.
+/// Writes runs to the SQLite store in transactions. The storage limits may be exceeded slightly, so that rows are ranked for eviction once per batch instead of
+/// on every insert. This type is not thread-safe.
 /// </summary>
 internal sealed partial class ExperienceWriter : IDisposable
 {
@@ -89,7 +89,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         ClearTransaction();
     }
 
-    /// <summary>Discards all changes since <see cref="Begin"/>. The next transaction reloads the usage counts.</summary>
+    /// <summary>Discards all changes since <see cref="Begin"/>. The next transaction reloads the counts of stored runs and bytes from the file.</summary>
     public void RollBack()
     {
         _isUsageLoaded = false;
@@ -170,7 +170,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         return finish.ExecuteNonQuery() > 0;
     }
 
-    /// <summary>Adds the body of a stored run. Returns false if no stored run refers to the body.</summary>
+    /// <summary>Adds the full content of a large run. Returns false if no stored run refers to that content.</summary>
     public bool AddBody(RunBody body)
     {
         var hash = Convert.FromHexString(body.Hash);

@@ -2,14 +2,14 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>The counts of this peer's attempts at a goal.</summary>
+/// <summary>Counts how often this peer has attempted one goal (a distinct task input), and how often it succeeded.</summary>
 /// <param name="Tries">The number of runs for the goal, excluding repairs.</param>
 /// <param name="Successes">The number of those runs that succeeded.</param>
 internal readonly record struct Attempts(uint Tries, uint Successes);
 
 /// <summary>
-/// The immutable attempt counts for the goals of one task type that this peer attempted most recently. The counts include runs that are stored, evicted, or
-/// waiting to be written.
+/// An immutable record of how often this peer has attempted each goal (a distinct task input) of one task type. Only the most recently attempted goals are
+/// tracked. An attempt counts whether its run is stored, evicted, or waiting to be written.
 /// </summary>
 internal sealed class GoalAttempts
 {
@@ -37,7 +37,10 @@ internal sealed class GoalAttempts
     /// <summary>Returns the attempt counts for a goal, or null if the goal is not tracked.</summary>
     public Attempts? Find(string goal) => _goals.TryGetValue(goal, out var found) ? found.Attempts : null;
 
-    /// <summary>Sets the attempt counts for a goal. When the limit is exceeded by one sixteenth, the least recently attempted goals are evicted.</summary>
+    /// <summary>
+    /// Sets the attempt counts for a goal. When the number of goals exceeds the limit by more than one sixteenth, the least recently attempted goals are
+    /// evicted.
+    /// </summary>
     public GoalAttempts With(string goal, Attempts attempts)
     {
         var goals = _goals.SetItem(goal, (attempts, _nextSequence));
@@ -49,7 +52,7 @@ internal sealed class GoalAttempts
         );
     }
 
-    /// <summary>Removes one attempt from a goal's counts, because the run was not recorded.</summary>
+    /// <summary>Removes one attempt from a goal's counts. Used when the attempt's run could not be recorded.</summary>
     public GoalAttempts UndoAttempt(string goal, bool success) =>
         Find(goal) is { Tries: > 0 } attempts
             ? With(goal, new Attempts(attempts.Tries - 1, Math.Min(attempts.Tries - 1, attempts.Successes - (success && attempts.Successes > 0 ? 1U : 0))))

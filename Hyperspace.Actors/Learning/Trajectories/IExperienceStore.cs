@@ -5,7 +5,7 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>The result of a write to the experience store.</summary>
+/// <summary>The result of a write to the store of recorded runs.</summary>
 internal enum RunWriteResult
 {
     /// <summary>The write was committed to disk.</summary>
@@ -27,20 +27,24 @@ internal enum RunWriteResult
 internal sealed record RunBody(string Hash, ReadOnlyMemory<byte> Bytes);
 
 /// <summary>
-/// Identifies the contexts that a local run used. This data is not published, because callers choose the ids and other peers do not need them.
+/// The session id and context id that link a local run to the lessons and examples that it was given. The ids are not published, because callers choose them
+/// and other peers do not need them.
 /// </summary>
 /// <param name="ContextId">The id of the context that the run was recorded with, or null if there is none.</param>
 /// <param name="SessionId">The id of the run's session, or null if there is none.</param>
 internal sealed record RunOrigin(string? ContextId, SessionId? SessionId);
 
-/// <summary>A local run whose post-processing is incomplete. Post-processing credits the run's contexts and reports its tool outcomes to the matrix.</summary>
+/// <summary>
+/// A local run that is stored but not yet fully processed. Processing counts the run's outcome for the lessons and examples that it was given. It also reports
+/// the results of the run's tool calls, which are used to rank tools.
+/// </summary>
 /// <param name="Envelope">The signed run.</param>
 /// <param name="Origin">The context and session that the run was recorded with.</param>
 internal sealed record UnfinishedRun(SignedEnvelope Envelope, RunOrigin Origin);
 
 /// <summary>
-/// The ids of a task type's runs, for set reconciliation. Two sets are needed because peers that retain different subsets of the same runs would otherwise
-/// exchange them forever.
+/// The ids of a task type's runs, for syncing with neighbors. The ids that this peer offers are kept separate from the ids that it already knows, which include
+/// evicted runs. Otherwise a peer would fetch the runs that it had evicted again and again.
 /// </summary>
 /// <param name="Advertised">
 /// The ids that are advertised to neighbors: all stored runs of other authors, and this peer's best runs up to the per-author limit.
@@ -49,19 +53,22 @@ internal sealed record UnfinishedRun(SignedEnvelope Envelope, RunOrigin Origin);
 internal sealed record RunIds(IdSet Advertised, IdSet Known);
 
 /// <summary>
-/// A thread-safe store for the runs of all task types, as signed envelopes. The store is a set, so ordering and duplicates have no effect. When a
+/// A thread-safe store for the signed runs of all task types. The order in which runs are added does not matter, and adding a run twice has no effect. When a
 /// limit in <see cref="Configuration.ExperienceLimits"/> is exceeded, eviction starts with the author or task type that has the most runs.
 /// </summary>
 internal interface IExperienceStore : IAsyncDisposable
 {
-    /// <summary>Stores a run, and its body if available. The task completes when the write is committed.</summary>
+    /// <summary>Stores a run. For a large run, also stores the full content if it is available. The task completes when the write is committed.</summary>
     /// <param name="taskType">The run's task type.</param>
     /// <param name="envelope">The signed envelope to store.</param>
     /// <param name="run">The run that was read from the envelope.</param>
     /// <param name="body">The full run if the envelope contains a compact record, or null if it is not available.</param>
     Task<RunWriteResult> AddAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunBody? body = null);
 
-    /// <summary>Stores a newly recorded local run and marks it as unfinished. The mark survives crashes until <see cref="FinishAsync"/> is called.</summary>
+    /// <summary>
+    /// Stores a newly recorded local run and marks it as awaiting post-processing. The mark is persisted, so it survives a crash. <see cref="FinishAsync"/>
+    /// removes it.
+    /// </summary>
     Task<RunWriteResult> RecordAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunOrigin origin, RunBody? body);
 
     /// <summary>
@@ -69,18 +76,18 @@ internal interface IExperienceStore : IAsyncDisposable
     /// </summary>
     Task<RunWriteResult> FinishAsync(string taskType, string id);
 
-    /// <summary>Returns the unfinished runs of a task type, oldest first. Unfinished runs are never evicted.</summary>
+    /// <summary>Returns the runs of a task type that are still awaiting post-processing, oldest first. These runs are never evicted.</summary>
     Task<IReadOnlyList<UnfinishedRun>> GetUnfinishedAsync(string taskType);
 
-    /// <summary>Returns the task types that have unfinished runs.</summary>
+    /// <summary>Returns the task types that have runs awaiting post-processing.</summary>
     Task<IReadOnlyList<string>> GetUnfinishedTaskTypesAsync();
 
     /// <summary>Returns this peer's attempt counts for the most recently attempted goals of a task type.</summary>
     Task<GoalAttempts> GetAttemptsAsync(string taskType);
 
     /// <summary>
-    /// Loads the envelopes for a task type's working set, in any order. The result includes at least the runs that a <see cref="TrajectoryState"/> would retain
-    /// from all stored runs.
+    /// Loads the signed runs that a task type keeps in memory, in any order. The result includes every run that a <see cref="TrajectoryState"/> would keep if
+    /// it were given all stored runs, and possibly more.
     /// </summary>
     Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits);
 
@@ -93,9 +100,9 @@ internal interface IExperienceStore : IAsyncDisposable
     /// </summary>
     Task<(IReadOnlyList<SignedEnvelope> Found, int LookedFor)> FindAsync(string taskType, IReadOnlyList<byte[]> ids, int maxBytes);
 
-    /// <summary>Stores the body of a stored run. Returns false if no stored run refers to the body.</summary>
+    /// <summary>Stores the full content of a large run. Returns false if no stored run refers to that content.</summary>
     Task<bool> AddBodyAsync(RunBody body);
 
-    /// <summary>Returns the body with the given hash, or null if it is not stored.</summary>
+    /// <summary>Returns the full content of a large run by its hash, or null if the content is not stored.</summary>
     Task<ReadOnlyMemory<byte>?> GetBodyAsync(string hash);
 }

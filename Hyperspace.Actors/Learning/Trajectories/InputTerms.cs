@@ -5,7 +5,7 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Splits text into terms for retrieval and for grouping runs by goal.</summary>
+/// <summary>Splits the input text of a run into words. The words are used to search for runs and to group runs that were given the same task.</summary>
 internal static class InputTerms
 {
     /// <summary>The maximum number of distinct terms that are extracted from a string.</summary>
@@ -75,7 +75,7 @@ internal static class InputTerms
         return [.. found.Take(MaxTerms)];
     }
 
-    /// <summary>Returns the hashes of the terms in ascending order. The working set stores these hashes instead of the terms.</summary>
+    /// <summary>Returns the hashes of the terms in ascending order. Runs that are held in memory store these hashes instead of the terms.</summary>
     public static uint[] ComputeHashes(IReadOnlyList<string> terms)
     {
         uint[] hashes = [.. terms.Select(Fnv1a.Hash)];
@@ -83,7 +83,9 @@ internal static class InputTerms
         return hashes;
     }
 
-    /// <summary>Computes the goal key, which is the same for inputs that differ only in word order, case or punctuation.</summary>
+    /// <summary>
+    /// Computes the key that identifies a run's goal from the words of its input. Inputs that differ only in word order, case or punctuation get the same key.
+    /// </summary>
     public static string ComputeGoal(IReadOnlyList<string> terms) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', terms))), 0, 8);
 

@@ -4,13 +4,16 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Reads the local runs that older versions stored in the peer's database, separately from their copy of the SQLite file.</summary>
+/// <summary>
+/// Reads local runs in a legacy format. Older versions kept a copy of the SQLite file in the peer's database, and stored these runs as separate records next to
+/// that copy.
+/// </summary>
 internal static class LegacyRunRecords
 {
     /// <summary>The arguments of the original call to <see cref="IExperienceStore.RecordAsync"/>.</summary>
     public sealed record RecordedRun(string TaskType, SignedEnvelope Envelope, StoredTrajectory Run, RunOrigin Origin, RunBody? Body);
 
-    /// <summary>Parses a legacy record. Returns null if the run is invalid under the rules of this build.</summary>
+    /// <summary>Parses a legacy record. Returns null if the run fails the current version's validation.</summary>
     public static RecordedRun? Read(byte[] bytes)
     {
         var legacy = LateRun.Parser.ParseFrom(bytes);

@@ -61,8 +61,8 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
     }
 
     /// <summary>
-    /// Returns the attempt and success counts for a run's goal, including the run itself. Both are 0 for a repair, which is not an attempt. If the goal has no
-    /// tracked counts, they are taken from the author's stored runs.
+    /// Returns how often the author has attempted the run's goal and how often it succeeded, including this run. Both counts are 0 if the run repairs a failed
+    /// run, because a repair is not a new attempt. If no counters exist for the goal, the earlier counts are read from the author's stored runs.
     /// </summary>
     private static (uint Tries, uint Successes) CountAttempts(Trajectory run, GoalAttempts attempts, IEnumerable<StoredTrajectory> storedRuns, string author)
     {
@@ -83,7 +83,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
     }
 
     /// <summary>
-    /// Returns the outcome that a run implies for each tool that it called. A failed step, or any step of a failed run, counts against its tool.
+    /// Returns a success or a failure for each tool call in a run. A call counts as a failure if the call itself failed or if the whole run failed.
     /// </summary>
     public static IReadOnlyList<CapabilityOutcome> GetToolOutcomes(StoredTrajectory run, Trajectory signed) =>
         !run.HasInput

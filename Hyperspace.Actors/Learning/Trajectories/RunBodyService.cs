@@ -9,7 +9,10 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Serves the full bodies of compact runs to other peers and fetches them by hash (RPC <c>trajectories.body</c>). This type is thread-safe.</summary>
+/// <summary>
+/// Serves full runs to other peers and fetches full runs from them by hash (RPC <c>trajectories.body</c>). This is needed because only a truncated copy of a
+/// large run is gossiped. This type is thread-safe.
+/// </summary>
 internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, IExperienceStore store, TimeProvider time)
 {
     private const int MaxConcurrentRequests = 16;
@@ -29,7 +32,7 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, IEx
     private int _activeFetches;
 
     /// <summary>
-    /// Gets the full run for a compact record. Tries the local store, then the author, then neighbors. Returns a refusal if no source has the run.
+    /// Gets the full version of a truncated run. Tries the local store, then the author, then neighbors. Returns a refusal if no source has the run.
     /// </summary>
     /// <param name="author">The peer that signed the record.</param>
     /// <param name="record">The compact record.</param>
@@ -78,7 +81,7 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, IEx
         yield return reply.ToByteArray();
     }
 
-    /// <summary>Parses a body as a run. Returns a refusal if the body is invalid or does not match the signed record.</summary>
+    /// <summary>Parses the bytes of a full run. Returns a refusal if the run is invalid or does not match the truncated copy that its author signed.</summary>
     internal static (Trajectory? Whole, Refusal? Refusal) ParseBody(Trajectory signed, ReadOnlyMemory<byte> body)
     {
         Trajectory full;

@@ -2,12 +2,12 @@ using Hyperspace.Actors.Reputation;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Converts runs to claims that a given sequence of steps succeeds or fails for a given goal.</summary>
+/// <summary>Converts runs to claims, so that authors can be compared. A claim states that a sequence of steps succeeds or fails for a goal.</summary>
 internal static class RunClaims
 {
     /// <summary>
-    /// Returns the claims about goals that <paramref name="self"/> has attempted. Runs that neither succeeded nor failed, repairs, and compact records (whose
-    /// steps are incomplete) produce no claim.
+    /// Returns the claims about goals that <paramref name="self"/> has attempted. A run produces a claim only if it clearly succeeded or failed. Repairs of
+    /// failed runs are skipped. So are truncated runs, because their steps are incomplete.
     /// </summary>
     public static IEnumerable<Claim> FromRuns(string self, IReadOnlyList<StoredTrajectory> runs)
     {

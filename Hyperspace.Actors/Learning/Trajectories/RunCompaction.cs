@@ -6,7 +6,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Creates the compact record that is signed and gossiped in place of a large run. The record contains truncated text fields and the hash of the full run.
+/// Creates the compact record of a large run: a copy with truncated text fields and the hash of the full run. The compact record is signed and gossiped instead
+/// of the full run.
 /// </summary>
 internal static class RunCompaction
 {
@@ -14,11 +15,11 @@ internal static class RunCompaction
     public const int MaxBytes = 15 * 1024;
 
     /// <summary>
-    /// The maximum length of the input in a compact record, in UTF-8 bytes. The limit is the same for every run, because the input identifies the goal.
+    /// The length to which the input of a large run is truncated, in UTF-8 bytes. The limit is the same for every run, because runs are grouped by their input.
     /// </summary>
     public const int MaxInputBytes = 4 * 1024;
 
-    /// <summary>The maximum length of every other text field in a compact record, in UTF-8 bytes. The limit is lowered when a run has many fields.</summary>
+    /// <summary>The length to which text fields other than the input are truncated, in UTF-8 bytes. A lower limit is used when a run has many fields.</summary>
     public const int MaxFieldBytes = 512;
 
     private const string Ellipsis = "…";
@@ -27,7 +28,9 @@ internal static class RunCompaction
     // Space for the fields that are set after truncation: the body hash and size (32 + 2 + 4) and the attempt counters (2 × 4).
     private const int ReservedBytes = 46;
 
-    /// <summary>Returns a run of at most <see cref="MaxBytes"/> unchanged. For a larger run, returns its compact record and the full run as the body.</summary>
+    /// <summary>
+    /// Truncates a run that is larger than <see cref="MaxBytes"/>, and returns both the truncated copy and the full run. A smaller run is returned unchanged.
+    /// </summary>
     public static (Trajectory Record, RunBody? Body) Compact(Trajectory run)
     {
         if (!run.BodyHash.IsEmpty || run.CalculateSize() <= MaxBytes)
@@ -43,7 +46,7 @@ internal static class RunCompaction
         return (record, new RunBody(Convert.ToHexStringLower(hash), fullBytes));
     }
 
-    /// <summary>Returns the SHA-256 hash of the full run as lowercase hex, or null if <paramref name="run"/> is not a compact record.</summary>
+    /// <summary>Returns the SHA-256 hash of the full run as lowercase hex, or null if <paramref name="run"/> was not truncated.</summary>
     public static string? GetBodyHash(Trajectory run) => run.BodyHash.IsEmpty ? null : Convert.ToHexStringLower(run.BodyHash.Span);
 
     /// <summary>

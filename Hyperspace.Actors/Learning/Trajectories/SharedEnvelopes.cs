@@ -4,8 +4,9 @@ using Hyperspace.Actors.Identity;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// The immutable set of a task type's shared envelopes other than runs: playbook deltas and exemplar credits. While the task type is active, the set holds the
-/// full envelopes. While it is passivated, the set holds only their ids, plus the few envelopes that have arrived since passivation.
+/// An immutable set of the signed envelopes, other than runs, that peers share for a task type. These envelopes contain playbook changes and ratings of example
+/// runs. While the task type is active, the set holds the full envelopes. While the task type is passivated, the set holds only their ids and the few envelopes
+/// that have arrived since.
 /// </summary>
 internal sealed class SharedEnvelopes
 {
@@ -37,7 +38,7 @@ internal sealed class SharedEnvelopes
     /// <summary>Returns the envelope with the given id, or null if it is not in memory.</summary>
     public SignedEnvelope? Find(string id) => _envelopes.GetValueOrDefault(id) ?? Deferred.Find(envelope => envelope.Id == id);
 
-    /// <summary>Returns true if the task type must be activated to load the envelope with the given id.</summary>
+    /// <summary>Returns true if the envelope is known but not in memory. The task type must then be activated to load it.</summary>
     public bool IsPassivated(string id) => _envelopes.TryGetValue(id, out var envelope) && envelope is null;
 
     /// <summary>Returns the state for an active task type that holds the given envelopes.</summary>

@@ -5,7 +5,9 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>The pool that a run is stored in. Each pool has its own limit, so runs in one pool never evict runs in another.</summary>
+/// <summary>
+/// The categories of runs that are held in memory. Each category (pool) has its own size limit, so runs in one pool never evict runs in another.
+/// </summary>
 internal enum RunPool
 {
     /// <summary>Runs with a reward above <see cref="StoredTrajectory.MaxFailureReward"/>.</summary>
@@ -19,8 +21,8 @@ internal enum RunPool
 }
 
 /// <summary>
-/// A validated run in the working set. It holds the data for ranking and search, and the payload, which is parsed on demand. The signed envelope is in
-/// <see cref="IExperienceStore"/>.
+/// A validated run that is held in memory. It contains the data for ranking and search, and the serialized run, which is parsed on demand. The signed envelope
+/// stays in <see cref="IExperienceStore"/>.
 /// </summary>
 internal sealed class StoredTrajectory
 {
@@ -79,22 +81,22 @@ internal sealed class StoredTrajectory
     /// <summary>The reward, from 0 to 1.</summary>
     public double Reward { get; }
 
-    /// <summary>The number of attempts that the author had made at the goal, including this run, or 0 if unknown.</summary>
+    /// <summary>The number of times that the author had attempted the same goal, including this run, or 0 if unknown.</summary>
     public uint Tries { get; }
 
     /// <summary>The number of the author's attempts at the goal that succeeded.</summary>
     public uint Successes { get; }
 
-    /// <summary>The SHA-256 hash of the full run as lowercase hex, or null if this is not a compact record.</summary>
+    /// <summary>The SHA-256 hash of the full run as lowercase hex, or null if this run was not truncated.</summary>
     public string? BodyHash { get; }
 
     /// <summary>Whether the run has an input.</summary>
     public bool HasInput { get; }
 
-    /// <summary>Whether the run succeeded and is not a repair.</summary>
+    /// <summary>Whether the run succeeded. Always false for a run that repairs a failed run.</summary>
     public bool IsSuccess => !IsRepair && Reward >= MinSuccessReward;
 
-    /// <summary>Whether the run failed and is not a repair.</summary>
+    /// <summary>Whether the run failed. Always false for a run that repairs another run.</summary>
     public bool IsFailure => !IsRepair && Reward <= MaxFailureReward;
 
     /// <summary>The pool that the run belongs to.</summary>
@@ -103,13 +105,18 @@ internal sealed class StoredTrajectory
         : IsFailure ? RunPool.Failures
         : RunPool.Runs;
 
-    /// <summary>Whether the run repairs a failed run. A repair does not count as an independent outcome of its goal (SiriuS, arXiv:2502.04780).</summary>
+    /// <summary>
+    /// Whether the run is a corrected version of a failed run. Such a run does not count as a separate success or failure for its goal (SiriuS,
+    /// arXiv:2502.04780).
+    /// </summary>
     public bool IsRepair => Repairs is not null;
 
     /// <summary>The id of the run that this run repairs, or null if this run is not a repair.</summary>
     public string? Repairs { get; }
 
-    /// <summary>Whether the run is a repair that was verified to succeed. Any other repair is ignored, regardless of the reward that it claims.</summary>
+    /// <summary>
+    /// Whether the run repairs a failed run and was verified to succeed. Unverified repairs are ignored, regardless of the reward that they claim.
+    /// </summary>
     public bool IsVerifiedRepair => IsRepair && Reward >= MinSuccessReward;
 
     /// <summary>The approximate memory usage in bytes.</summary>
@@ -118,7 +125,7 @@ internal sealed class StoredTrajectory
     /// <summary>Whether the run can be shown as an example.</summary>
     public bool IsExemplar => IsSuccess || IsVerifiedRepair;
 
-    /// <summary>A total order: by descending reward, then newest first, then by id.</summary>
+    /// <summary>A comparer that sorts runs by descending reward, then newest first, then by id.</summary>
     public static IComparer<StoredTrajectory> BestFirst { get; } =
         Comparer<StoredTrajectory>.Create(
             (a, b) =>

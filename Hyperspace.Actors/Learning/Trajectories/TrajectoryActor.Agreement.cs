@@ -28,8 +28,8 @@ internal sealed partial class TrajectoryActor
         });
 
     /// <summary>
-    /// Compares a new local run with other authors' earlier runs, which cannot have been copied from it. Applies only to the first local run with a given goal
-    /// and shape.
+    /// Reports how well other authors' earlier runs predicted the result of a new local run. Only earlier runs count, because they cannot have been copied from
+    /// the local run. Does nothing if this peer has already recorded a run with the same goal and steps.
     /// </summary>
     private void ReportPredictions(StoredTrajectory localRun)
     {

@@ -4,7 +4,9 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Ranks the working set by trust in the authors. When trust changes, previously evicted runs are reloaded from disk.</summary>
+/// <summary>
+/// Chooses the runs to hold in memory according to how much their authors are trusted. When trust changes, previously evicted runs are reloaded from disk.
+/// </summary>
 internal sealed partial class TrajectoryActor
 {
     // Trust values change with every outcome, but an author rarely switches between trusted and untrusted.
@@ -16,7 +18,7 @@ internal sealed partial class TrajectoryActor
     private Dictionary<string, bool> _trustedAuthors = [];
     private long _trustVersion;
 
-    /// <summary>Creates an empty working set that uses the current trust values.</summary>
+    /// <summary>Creates an empty in-memory set of runs that uses the current trust in each author.</summary>
     private TrajectoryState CreateEmptyState()
     {
         _trustVersion = _trust?.Version ?? 0;
@@ -55,7 +57,7 @@ internal sealed partial class TrajectoryActor
         );
     }
 
-    /// <summary>Ranks the working set together with the given runs, using the current trust values.</summary>
+    /// <summary>Ranks the runs in memory together with the given runs, using the current trust in each author.</summary>
     private void Rerank(IReadOnlyList<StoredTrajectory> additionalRuns)
     {
         var before = _state.BestFirst;

@@ -11,8 +11,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Holds the working set of one task type: its best runs (<see cref="TrajectoryState"/>), loaded from <see cref="IExperienceStore"/> at startup. This actor
-/// records local runs and answers queries. Runs from other peers arrive through its parent.
+/// Holds the best runs of one task type in memory (the working set, <see cref="TrajectoryState"/>). The runs are loaded from <see cref="IExperienceStore"/> at
+/// startup. This actor records local runs and answers queries. Runs from other peers arrive through the parent actor.
 /// </summary>
 internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWithStash
 {
@@ -277,7 +277,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    /// <summary>Queues runs that were written to disk for the next batch of ranking.</summary>
+    /// <summary>Queues runs that were written to disk, so that they are ranked with the next batch.</summary>
     private void OnRunsStored(IReadOnlyList<StoredTrajectory> runs)
     {
         _unrankedRuns.AddRange(runs);
@@ -291,7 +291,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    /// <summary>Ranks the new runs, reports the updated working set to the parent, and sends the pending replies.</summary>
+    /// <summary>Ranks the new runs, reports the resulting set of best runs to the parent, and sends the pending replies.</summary>
     private void RankNewRuns()
     {
         Timers.Cancel(nameof(RankDue));
@@ -313,7 +313,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     /// <summary>The result of writing a local run to the store.</summary>
     private sealed record RunWritten(Recording Recording, RunWriteResult Outcome);
 
-    /// <summary>A local run that is being recorded, with its caller and the context and session that it used.</summary>
+    /// <summary>A local run that is being recorded, together with the actor to reply to and the run's context and session ids.</summary>
     private sealed record Recording(LocalRun Local, IActorRef Caller, RunOrigin Origin);
 
     /// <summary>The result of looking up a run's session. The refusal is null if the session exists on this peer.</summary>

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal sealed partial class TrajectoryExchangeActor
 {
-    /// <summary>The maximum number of envelopes other than runs that one sync fetches. The next sync fetches the rest.</summary>
+    /// <summary>The maximum number of envelopes that one sync fetches, not counting runs. The next sync fetches the rest.</summary>
     public const int MaxNonRunEnvelopes = 4_096;
 
     // Allows time for the journal write and for activating the task type.
@@ -102,7 +102,9 @@ internal sealed partial class TrajectoryExchangeActor
         return true;
     }
 
-    /// <summary>Sends envelopes to the playbook actor or the context actor through the parent. Returns null if they were not ingested.</summary>
+    /// <summary>
+    /// Sends envelopes to the parent, which forwards them to the playbook actor or the context actor. Returns null if the envelopes were not ingested.
+    /// </summary>
     private static async Task<TrajectoryMessages.Ingested?> IngestAsync(
         IReadOnlyList<SignedEnvelope> envelopes,
         IActorRef parent,

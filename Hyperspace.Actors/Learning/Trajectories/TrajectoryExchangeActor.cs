@@ -12,8 +12,9 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Exchanges a task type's records with other peers through gossip and anti-entropy syncs. Syncs run one at a time: when the task type is first followed, when
-/// a peer connects, and periodically. Runs are written directly to the store, so this actor can keep running while the working set is passivated.
+/// Exchanges a task type's records with other peers through gossip and anti-entropy syncs. A sync starts when this peer first follows the task type, when
+/// another peer connects, and periodically. Only one sync runs at a time. Runs are written directly to the store, so the exchange continues while the task type
+/// is passivated.
 /// </summary>
 internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimers
 {
@@ -283,7 +284,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         return reply;
     }
 
-    /// <summary>The ids of envelopes that a sync fetched but that were not stored. These envelopes are not requested again.</summary>
+    /// <summary>The ids of envelopes that were fetched during a sync but not stored. These envelopes are not requested again.</summary>
     private sealed record RejectedEnvelopes(IReadOnlyList<string> GetCachedIds);
 
     private sealed record SyncCompleted(PeerId Peer, string? Failure);

@@ -13,7 +13,8 @@ internal static class TrajectoryMapper
     private const int MaxReplyBytes = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Creates the message to sign by validating the run, redacting its secrets and validating it again. Returns null and sets a refusal if the run is invalid.
+    /// Converts a run to the message that will be signed. The run is validated both before and after its secrets are redacted. Returns null and sets a refusal
+    /// if the run is invalid.
     /// </summary>
     public static Trajectory? FromRecord(TrajectoryCommands.Record record, DateTimeOffset now, out Refusal? refusal) =>
         FromRecord(record, now, out _, out refusal);
@@ -96,7 +97,10 @@ internal static class TrajectoryMapper
     /// <summary>Converts a stored run to the view that is returned to callers.</summary>
     public static TrajectoryView ToView(StoredTrajectory stored) => ToView(stored.Id, stored.Author, stored.Parse());
 
-    /// <summary>Converts a full run to the view that is returned to callers. Fields that exist only in the signed record are copied from that record.</summary>
+    /// <summary>
+    /// Converts the full version of a truncated run to the view that is returned to callers. Fields that the full version lacks are copied from the signed,
+    /// truncated run.
+    /// </summary>
     public static TrajectoryView ToView(StoredTrajectory stored, Trajectory record, Trajectory full) =>
         ToView(stored.Id, stored.Author, full) with
         {
@@ -105,7 +109,9 @@ internal static class TrajectoryMapper
             BodyBytes = (long)record.BodyBytes,
         };
 
-    /// <summary>Previews the data that recording a run would share. Returns null and sets a refusal if the run would be rejected.</summary>
+    /// <summary>
+    /// Returns the data that would be shared with other peers if the run were recorded. Returns null and sets a refusal if the run would be rejected.
+    /// </summary>
     public static TrajectoryPreview? Preview(TrajectoryCommands.Record record, string self, DateTimeOffset now, out Refusal? refusal)
     {
         var run = FromRecord(record, now, out var replacements, out refusal);

@@ -14,24 +14,27 @@ internal static class TrajectoryMessages
     /// <summary>Instructs the exchange actor to buffer envelopes, up to its limit, until the passivated task type is active again.</summary>
     public sealed record Defer(ReceivedEnvelopes Received);
 
-    /// <summary>Notifies the exchange actor that the task type is now followed, which starts the initial sync.</summary>
+    /// <summary>Notifies the exchange actor that this peer now follows the task type. The actor then starts the initial sync.</summary>
     public sealed record Followed;
 
-    /// <summary>Notifies the exchange actor that a peer has connected, which starts a sync with that peer.</summary>
+    /// <summary>Notifies the exchange actor that a peer has connected. The actor then starts a sync with that peer.</summary>
     public sealed record NeighborConnected(PeerId Peer);
 
-    /// <summary>Gives the exchange actor the current envelopes, other than runs, to share with neighbors. Sent only while the task type is active.</summary>
+    /// <summary>
+    /// Gives the exchange actor the current envelopes to share with neighbors. Runs are not included. This message is sent only while the task type is active.
+    /// </summary>
     public sealed record SharedEnvelopesChanged(IReadOnlyList<SignedEnvelope> Envelopes);
 
     /// <summary>
-    /// Instructs the exchange actor to deliver the deferred envelopes, because the task type is being activated. The reply is <see cref="DeferredDelivered"/>.
+    /// Instructs the exchange actor to deliver the envelopes that it buffered while the task type was passivated. Sent during activation. The reply is
+    /// <see cref="DeferredDelivered"/>.
     /// </summary>
     public sealed record DeliverDeferred;
 
     /// <summary>Notifies the parent that all deferred envelopes have been sent.</summary>
     public sealed record DeferredDelivered;
 
-    /// <summary>Notifies the exchange actor that a local run was stored, which invalidates its cached ids.</summary>
+    /// <summary>Notifies the exchange actor that a local run was stored, so that the actor discards its cached list of run ids.</summary>
     public sealed record LocalRunStored;
 
     /// <summary>Notifies the exchange actor that the task type was passivated.</summary>
@@ -40,19 +43,19 @@ internal static class TrajectoryMessages
     /// <summary>Delivers a neighbor's set reconciliation request to the exchange actor. The reply is a <see cref="SetSyncReply"/>.</summary>
     public sealed record HandleSyncRequest(SetSyncRequest Request);
 
-    /// <summary>Notifies the parent, and through it the trajectory actor, that runs from other peers were written to disk.</summary>
+    /// <summary>Notifies the parent that runs from other peers were written to disk. The parent forwards this message to the trajectory actor.</summary>
     public sealed record RunsStored(IReadOnlyList<StoredTrajectory> Runs);
 
     /// <summary>Asks the parent to activate the task type, in order to answer a neighbor's request or to ingest deferred envelopes.</summary>
     public sealed record ActivationRequested;
 
-    /// <summary>Notifies the parent of the current working set. First sent when the runs have been loaded from disk.</summary>
+    /// <summary>Notifies the parent of the runs that are now held in memory. This message is first sent after the runs have been loaded from disk.</summary>
     /// <param name="BestFirst">The runs in the working set, best first.</param>
     /// <param name="EstimatedBytes">The approximate memory usage of the runs in bytes.</param>
     public sealed record WorkingSetChanged(IReadOnlyList<StoredTrajectory> BestFirst, long EstimatedBytes);
 
     /// <summary>
-    /// Notifies the parent that a local run is on disk, and identifies the run's contexts. This message is redelivered after a crash until
+    /// Notifies the parent that a local run is on disk. The message includes the run's context and session ids. It is redelivered after a crash until
     /// <see cref="LocalRunReflected"/> is received, so handlers must be idempotent.
     /// </summary>
     public sealed record LocalRunRecorded(StoredTrajectory Run, RunOrigin Origin)
@@ -61,10 +64,13 @@ internal static class TrajectoryMessages
         public bool IsRepeated { get; init; }
     }
 
-    /// <summary>Notifies the trajectory actor and the context actor that the reflection on a local run is persisted, so the run is not redelivered.</summary>
+    /// <summary>
+    /// Notifies the trajectory actor and the context actor that the playbook has persisted what it learned from a local run. The run then no longer needs to be
+    /// redelivered.
+    /// </summary>
     public sealed record LocalRunReflected(string TrajectoryId);
 
-    /// <summary>Asks the parent to follow the task type.</summary>
+    /// <summary>Asks the parent to start following the task type, so that its records are exchanged with other peers.</summary>
     public sealed record FollowRequested;
 
     /// <summary>Asks the parent to publish an envelope on the mesh.</summary>
@@ -82,7 +88,8 @@ internal static class TrajectoryMessages
     public sealed record Ingested(IReadOnlyList<string> Rejected);
 
     /// <summary>
-    /// Instructs the trajectory actor to rank newly arrived runs. The reply is <see cref="Ranked"/>, which follows any resulting change notification.
+    /// Instructs the trajectory actor to rank newly arrived runs. The actor first reports any change to its best runs, and then replies with
+    /// <see cref="Ranked"/>.
     /// </summary>
     public sealed record Rank;
 
@@ -97,11 +104,11 @@ internal static class TrajectoryMessages
     }
 
     /// <summary>
-    /// Instructs the context actor to stop the trajectory actor during passivation. Routing the stop this way ensures that runs recorded with a context are
-    /// delivered first.
+    /// Instructs the context actor to stop the trajectory actor during passivation. The context actor also forwards runs to the trajectory actor, so those runs
+    /// arrive before the stop.
     /// </summary>
     public sealed record StopRuns;
 
-    /// <summary>Notifies the parent that all scheduled syncs have finished and their records have been sent.</summary>
+    /// <summary>Notifies the parent that all scheduled syncs have finished and that the fetched records have been forwarded.</summary>
     public sealed record CaughtUp;
 }

@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>Redacts secrets from a run before it is signed. The run is modified in place.</summary>
 internal static class TrajectoryRedaction
 {
-    /// <summary>Redacts every text field of the run that could contain a secret, and returns the replacements by field.</summary>
+    /// <summary>Redacts every text field of the run that could contain a secret. Returns a list of the redactions made in each field.</summary>
     public static IReadOnlyList<Replacement> Apply(Trajectory run)
     {
         var replacements = new List<Replacement>();
@@ -45,7 +45,8 @@ internal static class TrajectoryRedaction
     }
 
     /// <summary>
-    /// Removes a private step's input, output and provider. Keeps the tool name, which is the same on every peer, the success flag and the error code.
+    /// Removes the input, the output and the tool's provider from a private step. The success flag and the error code are kept. The tool name is also kept,
+    /// because it is the same on every peer.
     /// </summary>
     private static void RedactPrivateStep(TrajectoryStep step)
     {

@@ -5,7 +5,9 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal static class TrajectoryRetrieval
 {
-    /// <summary>Returns runs of any outcome, most similar first and then best first. Without an input, the runs are ordered by reward.</summary>
+    /// <summary>
+    /// Returns successful and unsuccessful runs, ordered by similarity to the input and then by reward. Without an input, the runs are ordered by reward only.
+    /// </summary>
     public static IReadOnlyList<StoredTrajectory> Query(IReadOnlyList<StoredTrajectory> bestFirst, string? input, int limit) =>
         [.. RankBySimilarity(bestFirst, input).Take(limit)];
 

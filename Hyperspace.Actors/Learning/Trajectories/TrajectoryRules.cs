@@ -37,8 +37,8 @@ public static class TrajectoryRules
     private const long MaxUnixMs = 253_402_300_799_999;
 
     /// <summary>
-    /// Returns true if the string is a valid task type: 1 to 64 characters from <c>a–z 0–9 . _ -</c>, starting with a letter or digit and not containing
-    /// <c>..</c>. The format is restricted because a task type is used as a topic name and an entity name.
+    /// Returns true if the string is a valid task type. A task type has 1 to 64 characters from <c>a–z 0–9 . _ -</c>, starts with a letter or digit, and does
+    /// not contain <c>..</c>. The format is restricted because a task type is used as a topic name and an entity name.
     /// </summary>
     public static bool IsTaskType(string? taskType) => TaskTypes.IsTaskType(taskType);
 

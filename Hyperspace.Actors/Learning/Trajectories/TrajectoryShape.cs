@@ -9,8 +9,8 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 internal static class TrajectoryShape
 {
     /// <summary>
-    /// Returns a lowercase hex hash that is equal for runs that took the same steps with the same inputs. A compact record has a unique shape, because its
-    /// steps are incomplete.
+    /// Returns a lowercase hex hash that is equal for runs that took the same steps with the same inputs. A truncated run gets a unique hash, because its steps
+    /// are incomplete.
     /// </summary>
     public static string Compute(Trajectory run)
     {

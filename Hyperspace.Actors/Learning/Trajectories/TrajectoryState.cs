@@ -3,7 +3,9 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>The maximum number of runs in each pool of a task type's working set. Runs in one pool never evict runs in another.</summary>
+/// <summary>
+/// The limits on the runs that a task type holds in memory. Each category of runs (pool) has its own limit, so runs in one pool never evict runs in another.
+/// </summary>
 /// <param name="MaxRuns">
 /// The maximum number of runs with a reward above <see cref="StoredTrajectory.MaxFailureReward"/> and an envelope of at most
 /// <paramref name="MaxSmallEnvelopeBytes"/>.
@@ -16,24 +18,27 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <param name="MaxSmallEnvelopeBytes">The maximum size in bytes of an envelope that counts as small.</param>
 internal sealed record TrajectoryLimits(int MaxRuns, int MaxFailures, int MaxLargeRuns, int MaxLargeFailures, int MaxSmallEnvelopeBytes)
 {
-    /// <summary>The maximum number of runs per author and goal in a pool.</summary>
+    /// <summary>The maximum number of runs that one author can have for the same goal, in each category of runs.</summary>
     public int MaxPerGoal { get; init; } = 16;
 
-    /// <summary>The maximum number of repairs in small envelopes.</summary>
+    /// <summary>The maximum number of repair runs (corrected versions of failed runs) whose envelopes count as small.</summary>
     public int MaxRepairs { get; init; } = 128;
 
     /// <summary>The equivalent of <see cref="MaxRepairs"/> for large envelopes.</summary>
     public int MaxLargeRepairs { get; init; } = 16;
 
-    /// <summary>The default limits: 2,256 runs and at most 54 MiB each for untrusted authors, trusted authors and this peer.</summary>
+    /// <summary>
+    /// The default limits: 2,256 runs and at most 54 MiB. These limits apply separately to untrusted authors, to trusted authors and to this peer.
+    /// </summary>
     public static TrajectoryLimits Default { get; } = new(1_536, 512, 48, 16, 16 * 1024);
 }
 
 /// <summary>
-/// The working set of one task type's runs. The retained runs are independent of ordering and duplicates. Each pool is shared fairly: first among authors, then
-/// among an author's goals, then among a goal's shapes (<see cref="StoredTrajectory.Shape"/>). Each author is also limited to a few runs per goal. Local runs
-/// and trusted authors' runs have separate pools, so that untrusted identities, which are free to create, cannot displace them. Repairs also have separate
-/// pools.
+/// The runs of one task type that are held in memory (the working set). The same runs are retained regardless of the order in which they arrive or how often.
+/// Runs are divided into pools, each with its own size limit. Space in a pool is shared fairly among authors, and each author's share is divided among that
+/// author's goals. Within a goal, space is shared among the distinct sequences of steps (<see cref="StoredTrajectory.Shape"/>). Each author is also limited to
+/// a few runs per goal. Local runs and trusted authors' runs have their own pools, so an attacker cannot displace them by creating many identities. Runs that
+/// repair failed runs also have their own pools.
 /// </summary>
 internal sealed class TrajectoryState
 {
@@ -70,7 +75,7 @@ internal sealed class TrajectoryState
     /// <summary>The approximate memory usage of the runs in bytes.</summary>
     public long EstimatedBytes => _pools.Values.Sum(pool => pool.Values.Sum(run => (long)run.EstimatedBytes));
 
-    /// <summary>Whether any pool of other peers' runs is at capacity, which means that runs may have been evicted.</summary>
+    /// <summary>Whether any category of other peers' runs has reached its limit. If true, runs may have been evicted.</summary>
     public bool IsFull => _pools.Any(pool => pool.Key.Trust != AuthorTrust.Local && pool.Value.Count >= GetCapacity(pool.Key));
 
     /// <summary>Creates an empty working set.</summary>
@@ -85,7 +90,9 @@ internal sealed class TrajectoryState
     /// <summary>Returns the run with the given id, or null if it is not in the working set.</summary>
     public StoredTrajectory? Find(string id) => _pools.Values.Select(pool => pool.GetValueOrDefault(id)).FirstOrDefault(run => run is not null);
 
-    /// <summary>Adds a run. Returns the same instance if the run is already present or ranks too low for a full pool.</summary>
+    /// <summary>
+    /// Adds a run. Returns the same instance if the run is already present, or if there is no room and the run ranks too low to replace another.
+    /// </summary>
     public TrajectoryState Add(StoredTrajectory run) => AddRange([run]);
 
     /// <summary>Adds several runs with a single ranking pass. Returns the same instance if none of the runs is retained.</summary>

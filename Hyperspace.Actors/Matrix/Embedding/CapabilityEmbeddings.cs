@@ -29,7 +29,9 @@ internal sealed class CapabilityEmbeddings
     /// <summary>The delay before the next batch. The delay is zero unless the last batch failed.</summary>
     public TimeSpan Backoff => _queue.Backoff;
 
-    /// <summary>Returns whether a query should be embedded, because its vector is not cached and at least one capability has a vector.</summary>
+    /// <summary>
+    /// Returns whether a query needs to be embedded. This is the case if the query's vector is not cached and at least one capability has a vector.
+    /// </summary>
     public bool NeedsQueryVector(string query) => _ranker.Count > 0 && !_queries.ContainsKey(query);
 
     /// <summary>Returns the capabilities nearest to a query, or an empty list if the query's vector is not cached.</summary>

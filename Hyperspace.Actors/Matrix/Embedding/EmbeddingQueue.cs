@@ -3,8 +3,8 @@ using Hyperspace.Actors.Models.Embedding;
 namespace Hyperspace.Actors.Matrix.Embedding;
 
 /// <summary>
-/// Selects the capabilities to embed next. New capabilities go first, in batches. Failed capabilities are retried one at a time, because a single text can fail
-/// a whole request.
+/// Selects the capabilities to embed next. New capabilities go first, in batches. Capabilities that failed to embed are retried one at a time, because one bad
+/// text can cause a whole request to fail.
 /// </summary>
 internal sealed class EmbeddingQueue
 {

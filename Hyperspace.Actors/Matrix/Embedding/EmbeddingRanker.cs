@@ -5,8 +5,8 @@ using Hyperspace.Actors.Matrix.Search;
 namespace Hyperspace.Actors.Matrix.Embedding;
 
 /// <summary>
-/// Stores one model's capability vectors in memory and in the store, and ranks them by similarity. Vectors from other models are ignored. This type is not
-/// thread-safe.
+/// Ranks capabilities by the similarity of their embedding vectors to a query. The vectors of one embedding model are kept in memory and on disk, and vectors
+/// from other models are ignored. This type is not thread-safe.
 /// </summary>
 internal sealed class EmbeddingRanker
 {

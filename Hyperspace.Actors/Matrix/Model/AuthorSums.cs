@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// One author's outcome sums by capability. The sums consist of the part that a signed delta proves and any newer votes. When there are too many capabilities,
-/// the lowest ids in ordinal order are retained, and proven entries displace unproven entries. The proven sums therefore depend only on the deltas, regardless
-/// of the order in which deltas and votes arrive.
+/// One author's success and failure counts for each capability. Counts are proven if they arrived as a signed total (a delta). Newer individual votes are added
+/// provisionally. When there are too many capabilities, unproven entries are evicted first, and then the highest ids in ordinal order. The proven counts
+/// therefore depend only on the deltas, regardless of the order in which deltas and votes arrive.
 /// </summary>
 internal sealed class AuthorSums
 {
@@ -14,7 +14,7 @@ internal sealed class AuthorSums
     // The proven sums of capabilities that have newer votes. For other proven capabilities, the proven sums equal the current sums.
     private readonly Dictionary<string, OutcomeSums> _provenBehindVotes = new(StringComparer.Ordinal);
 
-    /// <summary>The current sums, including unproven votes, ordered by capability id.</summary>
+    /// <summary>The current counts, ordered by capability id. They include votes that the author has not yet confirmed in a signed total.</summary>
     public IReadOnlyDictionary<string, OutcomeSums> Sums => _sums;
 
     /// <summary>The total number of outcomes in the sums.</summary>
@@ -26,23 +26,28 @@ internal sealed class AuthorSums
     /// <summary>Returns the sums for a capability, or empty sums if there are none.</summary>
     public OutcomeSums Find(string capability) => _sums.GetValueOrDefault(capability, OutcomeSums.Empty);
 
-    /// <summary>Returns the sums that a delta proved for a capability, or empty sums if there is no such delta.</summary>
+    /// <summary>
+    /// Returns a capability's counts from the author's latest signed total, without newer votes. Returns empty counts if there is no signed total.
+    /// </summary>
     public OutcomeSums GetProven(string capability) =>
         !_proven.Contains(capability) ? OutcomeSums.Empty : _provenBehindVotes.GetValueOrDefault(capability) ?? _sums[capability];
 
     /// <summary>Whether adding a capability would require evicting another.</summary>
     public bool IsFull => _sums.Count >= MatrixModel.MaxCapabilities;
 
-    /// <summary>The capability to evict next: the highest unproven id, or the highest proven id if all are proven.</summary>
+    /// <summary>
+    /// The capability to evict next. Capabilities known only from individual votes go before those with a signed total. Within each group, the highest id goes
+    /// first.
+    /// </summary>
     public string? EvictionCandidate => _unproven.Max ?? _proven.Max;
 
-    /// <summary>The highest capability id in ordinal order, whether proven or not.</summary>
+    /// <summary>The highest of all capability ids, in ordinal order.</summary>
     public string? HighestId => string.CompareOrdinal(_unproven.Max, _proven.Max) > 0 ? _unproven.Max : _proven.Max;
 
-    /// <summary>Returns whether a new capability from a delta displaces <see cref="EvictionCandidate"/>.</summary>
+    /// <summary>Returns whether a new capability with signed counts should replace the <see cref="EvictionCandidate"/>.</summary>
     public bool Displaces(string capability) => _unproven.Count > 0 || string.CompareOrdinal(capability, _proven.Max) < 0;
 
-    /// <summary>Sets a capability's current and proven sums. Returns the previous sums.</summary>
+    /// <summary>Sets a capability's current counts and the part of them that a signed total proves. Returns the previous counts.</summary>
     /// <param name="capability">The capability id.</param>
     /// <param name="sums">The current sums. Empty sums remove the capability.</param>
     /// <param name="proven">The part that a delta proves: the same instance if fully proven, or empty sums if unproven.</param>

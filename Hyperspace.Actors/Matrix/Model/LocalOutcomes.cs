@@ -4,13 +4,16 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Matrix.Model;
 
-/// <summary>An outcome that this peer observed itself.</summary>
+/// <summary>A success or failure of a capability that this peer observed itself.</summary>
 /// <param name="Capability">The id of the capability that was used.</param>
 /// <param name="Terms">The query's terms.</param>
 /// <param name="Good">Whether the outcome was a success.</param>
 internal sealed record LocalOutcome(string Capability, ImmutableArray<uint> Terms, bool Good);
 
-/// <summary>An immutable window of this peer's latest outcomes. Other authors are evaluated by how well their outcomes would have predicted these.</summary>
+/// <summary>
+/// An immutable list of the latest successes and failures that this peer observed. Other authors are rated by how well their reports would have predicted these
+/// outcomes.
+/// </summary>
 internal sealed record LocalOutcomes
 {
     /// <summary>The maximum number of outcomes to retain.</summary>
@@ -44,8 +47,8 @@ internal sealed record LocalOutcomes
     }
 
     /// <summary>
-    /// Counts how often each other author's sums agree and disagree with the local outcomes. Authors without comparable sums are omitted. Each query counts
-    /// once, and each capability counts at most eight times.
+    /// Counts how often the reports of other authors agree and disagree with this peer's outcomes, per author. Authors with no comparable reports are omitted.
+    /// Each query counts once, and each capability counts at most eight times.
     /// </summary>
     /// <param name="model">The model that holds the authors' sums.</param>
     /// <param name="self">The id of this peer, which is excluded.</param>
@@ -87,7 +90,10 @@ internal sealed record LocalOutcomes
         return replays;
     }
 
-    /// <summary>Predicts the outcome of a query from sums. Returns null if the sums contain none of the query's terms or are evenly balanced.</summary>
+    /// <summary>
+    /// Predicts from an author's outcome counts whether a capability will succeed for a query. Returns null if the counts contain none of the query's terms, or
+    /// if successes and failures cancel out.
+    /// </summary>
     public static bool? Predict(OutcomeSums sums, ReadOnlySpan<uint> terms, Func<uint, double> rarity)
     {
         var balance = 0.0;

@@ -6,36 +6,36 @@ namespace Hyperspace.Actors.Matrix.Model;
 /// <summary>The result of applying a vote.</summary>
 internal enum VoteResult
 {
-    /// <summary>The vote was added to the sums.</summary>
+    /// <summary>The vote was added to the author's counts.</summary>
     Applied,
 
-    /// <summary>The sums already include this vote or a newer one.</summary>
+    /// <summary>The author's counts already include this vote or a newer one.</summary>
     Duplicate,
 
-    /// <summary>Earlier votes are missing. The author's next delta contains them.</summary>
+    /// <summary>The vote was not applied because earlier votes are missing. The next totals that the author publishes will include them.</summary>
     OutOfOrder,
 
     /// <summary>The model does not accept this author or capability.</summary>
     Refused,
 }
 
-/// <summary>The result of merging the sums of a delta.</summary>
+/// <summary>The result of merging an author's signed outcome counts for one capability.</summary>
 internal enum SumsResult
 {
-    /// <summary>Newer sums are already proven, or the model has no capacity for these sums.</summary>
+    /// <summary>The counts were rejected, because newer signed counts are already stored or there is no room for them.</summary>
     Refused,
 
-    /// <summary>Identical sums were already proven.</summary>
+    /// <summary>Identical signed counts were already stored.</summary>
     Same,
 
-    /// <summary>The sums were already known from votes and are now proven.</summary>
+    /// <summary>The counts were already known from individual votes, and are now confirmed by a signed total.</summary>
     Proven,
 
-    /// <summary>The sums were new and are now proven.</summary>
+    /// <summary>The signed counts were new and have been stored.</summary>
     Updated,
 }
 
-/// <summary>A change to one author's sums for one capability.</summary>
+/// <summary>A change to one author's success and failure counts for one capability.</summary>
 /// <param name="Author">The author's peer id.</param>
 /// <param name="Capability">The capability id.</param>
 /// <param name="Before">The sums before the change.</param>
@@ -43,15 +43,16 @@ internal enum SumsResult
 internal readonly record struct SumsChange(string Author, string Capability, OutcomeSums Before, OutcomeSums After);
 
 /// <summary>
-/// The outcome sums of every author, as a CRDT with one register per author and capability. Sums with more outcomes win, and ties are broken by comparing
-/// bytes. The same deltas produce the same bytes on every peer, regardless of order or duplicates. Votes are applied provisionally until the author's next
-/// delta. This type is not thread-safe and belongs to one actor.
+/// Every author's success and failure counts, stored as a CRDT with one register per author and capability. When two values conflict, the one with more
+/// outcomes wins, and ties are broken by comparing bytes. Authors publish their counts as signed totals (deltas). Peers that receive the same deltas reach the
+/// same state, regardless of order or duplicates. Individual votes are applied provisionally until the author's next delta. This type is not thread-safe and
+/// belongs to one actor.
 /// </summary>
 /// <param name="self">The id of this peer, whose outcomes are exempt from the author limit.</param>
 /// <remarks>
-/// The author with the empty name holds this peer's outcomes for its own capabilities, which are not published. Each author has at most
-/// <see cref="MaxCapabilities"/> capabilities. The lowest ids in ordinal order are retained, so that all peers retain the same set. Beyond
-/// <see cref="MaxAuthors"/>, new authors are rejected until an existing author is removed.
+/// This peer does not publish outcomes for the capabilities that it offers itself. Those outcomes are stored under an empty author name. Each author has at
+/// most <see cref="MaxCapabilities"/> capabilities. The lowest ids in ordinal order are retained, so that all peers retain the same set. Once there are
+/// <see cref="MaxAuthors"/> authors, new authors are rejected until one is removed.
 /// </remarks>
 internal sealed class MatrixModel(string self = "")
 {
@@ -79,31 +80,36 @@ internal sealed class MatrixModel(string self = "")
     /// <summary>Whether the author limit has been reached.</summary>
     public bool IsFull => _otherAuthorCount >= MaxAuthors;
 
-    /// <summary>The total size of all sums, in the units of <see cref="OutcomeSums.Size"/>.</summary>
+    /// <summary>The total size of all outcome counts, in the units of <see cref="OutcomeSums.Size"/>.</summary>
     public long Size { get; private set; }
 
-    /// <summary>Returns an author's sums for a capability, or empty sums if there are none.</summary>
+    /// <summary>Returns an author's success and failure counts for a capability, or empty counts if there are none.</summary>
     public OutcomeSums Find(string author, string capability) =>
         _authors.TryGetValue(author, out var authorSums) ? authorSums.Find(capability) : OutcomeSums.Empty;
 
-    /// <summary>Returns an author's sums, ordered by capability id.</summary>
+    /// <summary>Returns an author's success and failure counts, ordered by capability id.</summary>
     public IReadOnlyDictionary<string, OutcomeSums> GetSums(string author) =>
         _authors.TryGetValue(author, out var authorSums) ? authorSums.Sums : new SortedDictionary<string, OutcomeSums>(StringComparer.Ordinal);
 
     /// <summary>Returns the number of outcomes that an author has published.</summary>
     public ulong GetOutcomeCount(string author) => _authors.TryGetValue(author, out var authorSums) ? authorSums.Outcomes : 0;
 
-    /// <summary>Returns the total size of an author's sums.</summary>
+    /// <summary>Returns the total size of an author's outcome counts.</summary>
     public long GetSize(string author) => _authors.TryGetValue(author, out var authorSums) ? authorSums.Size : 0;
 
-    /// <summary>Returns whether an author is this peer, under either its peer id or the empty name for unpublished outcomes.</summary>
+    /// <summary>
+    /// Returns whether an author name refers to this peer. That is true for this peer's id and for the empty name, under which unpublished outcomes are stored.
+    /// </summary>
     public bool IsSelf(string author) => author.Length == 0 || author == self;
 
-    /// <summary>Returns whether an author offers a capability itself. An author's outcomes for its own capabilities do not count.</summary>
+    /// <summary>Returns whether an author is the provider of a capability. A provider's reports about its own capabilities are ignored.</summary>
     public static bool IsOfferedBy(string author, string capability) =>
         author.Length > 0 && capability.Length > author.Length && capability[author.Length] == '/' && capability.StartsWith(author, StringComparison.Ordinal);
 
-    /// <summary>Records a local outcome. Returns its 1-based ordinal, or 0 if the author has reached the capability limit.</summary>
+    /// <summary>
+    /// Records a local outcome. Returns the outcome's sequence number for the capability, starting at 1. Returns 0 if the author has reached the capability
+    /// limit.
+    /// </summary>
     public ulong Record(string author, string capability, ReadOnlySpan<uint> terms, bool good)
     {
         if (!IsAcceptable(author, capability) || GetOrCreateAuthor(author) is not { } authorSums)
@@ -127,7 +133,9 @@ internal sealed class MatrixModel(string self = "")
         return after.Outcomes;
     }
 
-    /// <summary>Applies a signed vote. The vote counts only if it is the next in sequence for its capability and requires no eviction.</summary>
+    /// <summary>
+    /// Applies a signed vote. The vote is applied only if it is the author's next vote for the capability and nothing has to be evicted to store it.
+    /// </summary>
     public VoteResult Apply(string author, string capability, ulong ordinal, ReadOnlySpan<uint> terms, bool good)
     {
         var before = Find(author, capability);
@@ -150,7 +158,7 @@ internal sealed class MatrixModel(string self = "")
         return VoteResult.Applied;
     }
 
-    /// <summary>Merges an author's sums for a capability from a signed delta.</summary>
+    /// <summary>Merges the signed outcome counts that an author published for a capability.</summary>
     public SumsResult Merge(string author, string capability, OutcomeSums sums)
     {
         if (sums.Outcomes == 0 || !IsAcceptable(author, capability) || GetOrCreateAuthor(author) is not { } authorSums)
@@ -181,7 +189,7 @@ internal sealed class MatrixModel(string self = "")
         return same ? SumsResult.Proven : SumsResult.Updated;
     }
 
-    /// <summary>Restores persisted sums after a restart.</summary>
+    /// <summary>Restores persisted outcome counts after a restart.</summary>
     /// <param name="author">The author's peer id.</param>
     /// <param name="capability">The capability id.</param>
     /// <param name="sums">The current sums.</param>
@@ -194,7 +202,10 @@ internal sealed class MatrixModel(string self = "")
         }
     }
 
-    /// <summary>Evicts the author's capability with the highest id, preferring unproven capabilities.</summary>
+    /// <summary>
+    /// Evicts one of an author's capabilities. Capabilities known only from individual votes go before those with a signed total. Within each group, the
+    /// highest id goes first.
+    /// </summary>
     public void EvictLast(string author)
     {
         if (_authors.TryGetValue(author, out var authorSums) && authorSums.EvictionCandidate is { } last)
@@ -203,7 +214,7 @@ internal sealed class MatrixModel(string self = "")
         }
     }
 
-    /// <summary>Removes all of an author's sums.</summary>
+    /// <summary>Removes all of an author's outcome counts.</summary>
     public void RemoveAuthor(string author)
     {
         while (_authors.ContainsKey(author))

@@ -4,9 +4,9 @@ using Hyperspace.Actors.Identity;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Tracks which signed delta proves each author's sums for each capability. Only these envelopes are forwarded to other peers. The proofs mirror the sums that
-/// a <see cref="MatrixModel"/> accepts, so the same deltas in any order leave the same envelopes. An envelope that no longer proves any sums is dropped. This
-/// type is not thread-safe.
+/// Tracks the signed envelope (the proof) that contains each author's current outcome counts for each capability. Only these envelopes are forwarded to other
+/// peers. A proof is recorded whenever a <see cref="MatrixModel"/> accepts counts, so the retained envelopes do not depend on the order of arrival. An envelope
+/// is dropped once it is no longer the proof of any counts. This type is not thread-safe.
 /// </summary>
 internal sealed class MatrixProofs
 {
@@ -16,7 +16,7 @@ internal sealed class MatrixProofs
     /// <summary>Returns an envelope's key, which is the first 8 bytes of its id.</summary>
     public static ulong GetKey(SignedEnvelope envelope) => BinaryPrimitives.ReadUInt64LittleEndian(Convert.FromHexString(envelope.Id.AsSpan(0, 16)));
 
-    /// <summary>Each author with the XOR of its envelope keys, in ordinal order of author.</summary>
+    /// <summary>The digest of each author, sorted by author in ordinal order. A digest is the XOR of the keys of the author's envelopes.</summary>
     public IEnumerable<(string Author, ulong Digest)> Digests => _authors.OrderBy(a => a.Key, StringComparer.Ordinal).Select(a => (a.Key, a.Value.Digest));
 
     /// <summary>The total size of all envelopes, in bytes.</summary>
@@ -36,11 +36,13 @@ internal sealed class MatrixProofs
     /// <summary>Returns whether an envelope is stored.</summary>
     public bool Contains(ulong key) => _keys.Contains(key);
 
-    /// <summary>Returns the number of outcomes that an envelope proves for an author and capability, or 0 if there is no envelope.</summary>
+    /// <summary>Returns the number of outcomes in an author's signed counts for a capability, or 0 if no envelope is stored for them.</summary>
     public ulong GetProvenOutcomeCount(string author, string capability) =>
         _authors.TryGetValue(author, out var known) && known.Proofs.TryGetValue(capability, out var proof) ? proof.Outcomes : 0;
 
-    /// <summary>Records the envelope for sums that the model accepted as proven. Returns whether the envelope is now their proof.</summary>
+    /// <summary>
+    /// Records the envelope that contains outcome counts that the model has accepted. Returns whether this envelope is now the one retained for those counts.
+    /// </summary>
     /// <param name="author">The author's peer id.</param>
     /// <param name="capability">The capability id.</param>
     /// <param name="outcomes">The number of outcomes in the sums.</param>
@@ -72,7 +74,9 @@ internal sealed class MatrixProofs
         return true;
     }
 
-    /// <summary>Removes the proof of sums that the model evicted. Returns the key of an envelope that no longer proves any sums, or null.</summary>
+    /// <summary>
+    /// Removes the link from evicted outcome counts to their envelope. Returns the envelope's key if the envelope is no longer needed, or null otherwise.
+    /// </summary>
     public ulong? Remove(string author, string capability)
     {
         if (!_authors.TryGetValue(author, out var known) || !known.Proofs.Remove(capability, out var proof))

@@ -4,8 +4,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// The aggregate of one author's outcomes for one capability: the number of successes and failures per query term. The type is immutable and uses only
-/// integers, so the same outcomes in the same order always produce the same sums.
+/// The number of successes and failures that one author observed for one capability, counted per query term. The type is immutable and uses only integers, so
+/// the same outcomes in the same order always produce the same sums.
 /// </summary>
 internal sealed class OutcomeSums
 {
@@ -76,7 +76,7 @@ internal sealed class OutcomeSums
         return new OutcomeSums(Outcomes + 1, Good + (good ? 1UL : 0), [.. merged], [.. goods], [.. bads]);
     }
 
-    /// <summary>Returns the difference from earlier sums of the same author and capability. Terms whose counts did not increase are omitted.</summary>
+    /// <summary>Returns the outcomes that were added since an earlier version of these sums. Terms whose counts did not increase are omitted.</summary>
     public OutcomeSums Since(OutcomeSums before)
     {
         var (terms, goods, bads) = (new List<uint>(), new List<uint>(), new List<uint>());
@@ -96,8 +96,8 @@ internal sealed class OutcomeSums
     }
 
     /// <summary>
-    /// Compares sums of the same author and capability. Returns a positive value if these sums supersede the other sums, or 0 if both are identical. More
-    /// outcomes win, and ties are broken by comparing bytes.
+    /// Compares two versions of one author's sums for a capability. Returns a positive value if these sums supersede the other sums, or 0 if both are
+    /// identical. The version with more outcomes wins, and ties are broken by comparing bytes.
     /// </summary>
     public int CompareTo(OutcomeSums other) =>
         ReferenceEquals(this, other) ? 0

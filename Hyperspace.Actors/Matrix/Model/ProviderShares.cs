@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Counts the capabilities of each provider for fair eviction. When the index is full, the provider with the most capabilities loses one to a provider with
-/// fewer. This peer's own capabilities are never evicted.
+/// Counts the capabilities of each provider, so that eviction is fair. When the search index is full, a capability is evicted from the provider that has the
+/// most. This peer's own capabilities are never evicted.
 /// </summary>
 /// <param name="self">The id of this peer.</param>
 internal sealed class ProviderShares(string self)
@@ -42,8 +42,9 @@ internal sealed class ProviderShares(string self)
     }
 
     /// <summary>
-    /// Returns the capability to evict for a new capability, or null if nothing can be evicted. The provider that loses an entry must keep at least as many as
-    /// the new capability's provider, so that two renewed records do not keep evicting each other.
+    /// Returns the capability to evict to make room for a new one, or null if nothing can be evicted. After the eviction, the affected provider must still have
+    /// at least as many capabilities as the new capability's provider. Otherwise, two providers would evict each other's capabilities each time they renewed
+    /// them.
     /// </summary>
     /// <param name="id">The id of the new capability.</param>
     public string? FindEvictionCandidate(string id)

@@ -1,13 +1,15 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Retains checkpoints of each author's sums, so that the author's recent outcomes can be evaluated separately. The largest checkpoints are dropped when they
-/// use too much memory. Checkpoints are not persisted. This type is not thread-safe.
+/// Retains earlier snapshots (checkpoints) of each author's outcome counts. Subtracting a checkpoint from the current counts gives the author's recent
+/// outcomes. The largest checkpoints are dropped when they use too much memory. Checkpoints are not persisted. This type is not thread-safe.
 /// </summary>
 /// <param name="maxSize">The maximum total size of the checkpoints, in the units of <see cref="OutcomeSums.Size"/>.</param>
 internal sealed class RecentSums(long maxSize = RecentSums.MaxSize)
 {
-    /// <summary>The number of an author's outcomes between checkpoints. Between one and two times this many outcomes count as recent.</summary>
+    /// <summary>
+    /// The number of outcomes that an author must add before a new checkpoint is taken. The outcomes since the second-to-last checkpoint count as recent.
+    /// </summary>
     public const ulong Window = 64;
 
     // Checkpoints are held in memory in addition to the current sums.
@@ -21,7 +23,9 @@ internal sealed class RecentSums(long maxSize = RecentSums.MaxSize)
     /// <summary>The total size of the checkpoints.</summary>
     public long Size { get; private set; }
 
-    /// <summary>Takes a new checkpoint for each author that has advanced by a full window, and drops the checkpoints of removed authors.</summary>
+    /// <summary>
+    /// Takes a new checkpoint for each author that has added enough outcomes since the last one. Also drops the checkpoints of removed authors.
+    /// </summary>
     public void Update(MatrixModel model)
     {
         foreach (var removed in _authors.Keys.Where(a => model.GetOutcomeCount(a) == 0).ToList())
@@ -55,7 +59,7 @@ internal sealed class RecentSums(long maxSize = RecentSums.MaxSize)
         }
     }
 
-    /// <summary>Returns the checkpointed sums for an author and capability, or empty sums if there are none.</summary>
+    /// <summary>Returns an author's counts for a capability as they were before the recent outcomes, or empty counts if there are none.</summary>
     public OutcomeSums GetBaseline(string author, string capability) =>
         _authors.TryGetValue(author, out var past) ? past.Earlier.Sums.GetValueOrDefault(capability, OutcomeSums.Empty) : OutcomeSums.Empty;
 

@@ -1,12 +1,12 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// The keys of envelopes that this peer rejected, so that they are not requested in every sync. The set is bounded, and keys expire because capacity may become
-/// available later. This type is not thread-safe.
+/// The keys of envelopes that this peer rejected, which are remembered so that they are not requested again in every sync. The set is bounded. Keys expire,
+/// because there may be room for the envelope later. This type is not thread-safe.
 /// </summary>
 internal sealed class RejectedKeys
 {
-    /// <summary>The number of keys per generation. Two generations are retained.</summary>
+    /// <summary>The maximum number of keys in one generation. The set consists of two generations: the current one and the previous one.</summary>
     public const int Capacity = 32768;
 
     private HashSet<ulong> _earlier = [];

@@ -1,11 +1,13 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
-/// <summary>Divides the keys of one sync reply fairly among the authors whose digests differ.</summary>
+/// <summary>
+/// Selects the envelope keys to list in a sync reply. The limited space is shared fairly among the authors whose data differs between the two peers.
+/// </summary>
 internal static class SyncKeyAllocator
 {
     /// <summary>
-    /// Selects the keys for a reply. Authors with few keys get all of theirs. The remaining capacity is split equally among the other authors, with a random
-    /// slice for each.
+    /// Selects the envelope keys for a sync reply. If an author has few keys, all of them are included. The remaining space is split equally among the other
+    /// authors, and each share is filled with a random range of that author's keys.
     /// </summary>
     /// <param name="authors">The keys of each author.</param>
     /// <param name="maxKeys">The maximum total number of keys.</param>

@@ -10,12 +10,12 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// The search index of all capabilities known to this peer, with two rankers over their descriptions: BM25 (SQLite FTS5) and character n-grams. Only an id and
-/// a vector per capability are held in memory. The texts stay in the store.
+/// The search index of all capabilities known to this peer. It can rank descriptions by BM25 (SQLite FTS5) or by character n-grams. Only an id and a vector per
+/// capability are held in memory. The texts stay on disk.
 /// </summary>
 internal sealed partial class CapabilityIndex
 {
-    /// <summary>The maximum number of capabilities. Beyond this limit, a new capability can only replace one from the provider that has the most.</summary>
+    /// <summary>The maximum number of capabilities. At this limit, adding a capability requires evicting one from the provider that has the most.</summary>
     public const int MaxCapabilities = 1 << 17;
 
     /// <summary>The maximum number of hits that one ranker returns.</summary>
@@ -89,8 +89,8 @@ internal sealed partial class CapabilityIndex
     public int Count => _numbers.Count;
 
     /// <summary>
-    /// Adds triggers to a connection so that inserting or deleting capability rows directly updates the full-text index, as <see cref="Put"/> and
-    /// <see cref="Remove"/> do.
+    /// Adds SQL triggers that update the full-text index whenever a capability row is inserted or deleted. The triggers are for code that changes rows without
+    /// calling <see cref="Put"/> or <see cref="Remove"/>.
     /// </summary>
     public static void RegisterFullTextTriggers(SqliteConnection file)
     {

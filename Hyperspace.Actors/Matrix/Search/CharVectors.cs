@@ -5,8 +5,8 @@ using System.Runtime.InteropServices;
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// Encodes text as a byte-quantized unit vector of character 3- to 5-grams, hashed into <see cref="Dimensions"/> signed components (random indexing). These
-/// vectors match inflections, compounds and misspellings that keyword search misses.
+/// Encodes text as a unit vector for fuzzy matching. Each sequence of 3 to 5 characters is hashed into a vector of <see cref="Dimensions"/> signed one-byte
+/// components (random indexing). These vectors match inflections, compounds and misspellings that keyword search misses.
 /// </summary>
 internal static class CharVectors
 {

@@ -2,28 +2,31 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Actors.Matrix.Search;
 
-/// <summary>The weights of the rankers, relative to a weight of 1 for the description score.</summary>
+/// <summary>
+/// The weights with which a capability's scores are combined into one search score. The score for matching the description always has a weight of 1.
+/// </summary>
 /// <param name="Learned">The weight of the score learned from outcomes.</param>
 /// <param name="Embedded">The weight of the embedding score, if an embedder is available.</param>
 internal readonly record struct Mixture(double Learned, double Embedded);
 
 /// <summary>
-/// Selects the ranker mixture by measured accuracy. Before an outcome is recorded, each mixture earns integer credit according to the rank that it would have
-/// given the capability. Equal weights for all rankers would underuse outcomes (nDCG@10 on ToolE with 5,000 outcomes is 0.63 instead of 0.85), while always
-/// trusting outcomes would degrade the first searches. This type is immutable.
+/// Chooses how to weight the search rankers, by measuring the accuracy of several candidate weightings (mixtures). Before an outcome is recorded, each mixture
+/// earns points (credit) according to how it would have ranked the capability that was used. Equal weights would make too little use of past outcomes: on the
+/// ToolE benchmark with 5,000 outcomes, nDCG@10 would be 0.63 instead of 0.85. Always relying on outcomes would make the first searches worse. This type is
+/// immutable.
 /// </summary>
 internal sealed record Fusion
 {
-    /// <summary>The candidate mixtures. The mixtures that need no embedder come first.</summary>
+    /// <summary>The candidate weightings of the rankers. Those that need no embedding model come first.</summary>
     public static readonly ImmutableArray<Mixture> Mixtures =
     [
         .. from embedded in (double[])[0, 0.5, 1, 2, 4] from learned in (double[])[0, 8, 16, 32, 64, 128] select new Mixture(learned, embedded),
     ];
 
-    /// <summary>The number of mixtures that need no embedder.</summary>
+    /// <summary>The number of candidate weightings that need no embedding model.</summary>
     public const int MixturesWithoutEmbedder = 6;
 
-    /// <summary>The initial credit of the default mixtures. Another mixture must earn this much more from outcomes to be selected.</summary>
+    /// <summary>The points that the default weightings start with. Another weighting is selected only after it has made up this lead.</summary>
     private const long InitialCredit = 20000;
 
     private const long FirstRankCredit = 1000;
@@ -45,13 +48,13 @@ internal sealed record Fusion
 
     private Fusion(ImmutableArray<long> credits, int trials) => (Credits, Trials) = (credits, trials);
 
-    /// <summary>The credit that each mixture has earned.</summary>
+    /// <summary>The points that each candidate weighting has earned by ranking well.</summary>
     public ImmutableArray<long> Credits { get; }
 
-    /// <summary>The number of outcomes since the credits were last halved.</summary>
+    /// <summary>The number of outcomes evaluated since all points were last halved. Halving gives recent outcomes more influence.</summary>
     public int Trials { get; }
 
-    /// <summary>Returns the mixture with the most credit. Ties go to the earlier mixture.</summary>
+    /// <summary>Returns the ranker weighting with the most points. On a tie, the one that is listed first wins.</summary>
     public Mixture GetBestMixture(bool withEmbedder)
     {
         var best = withEmbedder ? MixturesWithoutEmbedder : 0;
@@ -63,7 +66,7 @@ internal sealed record Fusion
         return Mixtures[best];
     }
 
-    /// <summary>Returns the state after crediting one outcome.</summary>
+    /// <summary>Returns the state after each candidate weighting has been awarded its points for one outcome.</summary>
     /// <param name="ranks">
     /// The 1-based rank that each mixture gave the capability, or 0 if it was not ranked. Mixtures that were not evaluated are omitted from the end.
     /// </param>
@@ -85,7 +88,7 @@ internal sealed record Fusion
         return new Fusion(credits.MoveToImmutable(), halved ? 0 : Trials + 1);
     }
 
-    /// <summary>Restores stored credits. Returns the initial state if they are invalid.</summary>
+    /// <summary>Restores the stored points of the candidate weightings. Returns the initial state if the values are invalid.</summary>
     public static Fusion Restore(IReadOnlyList<long> credits, int trials) =>
         credits.Count == Mixtures.Length && credits.All(c => c >= 0) && trials is >= 0 and < DecayInterval ? new Fusion([.. credits], trials) : Initial;
 }

@@ -20,7 +20,7 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
     public double Combine(Mixture mixture) => DescriptionScore + (mixture.Embedded * Embedded) + (mixture.Learned * Learned);
 }
 
-/// <summary>Ranks capabilities with all rankers, using hybrid retrieval over descriptions and re-ranking by usage outcomes.</summary>
+/// <summary>Ranks capabilities for a query. It combines several searches of their descriptions with the outcomes of their past use.</summary>
 internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
 {
     // One success on the identical query scores 0.04 to 0.1 of the maximum outcome score, and should count as sufficient evidence.
@@ -44,7 +44,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
             [.. learned.Rank(MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query))).Where(s => index.Contains(s.Capability))]
         );
 
-    /// <summary>Joins the rankers' results by capability.</summary>
+    /// <summary>Merges the results of the rankers into one set of scores per capability.</summary>
     public static IReadOnlyList<RankerScores> Join(
         IReadOnlyList<Scored> lexical,
         IReadOnlyList<Scored> similar,
@@ -70,7 +70,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         }
     }
 
-    /// <summary>Sorts candidates by their score under a mixture, best first, with ties broken by id. Candidates without a positive score are omitted.</summary>
+    /// <summary>Sorts candidates by their weighted score, best first, with ties broken by id. Candidates without a positive score are omitted.</summary>
     public static IReadOnlyList<RankerScores> Order(IReadOnlyList<RankerScores> candidates, Mixture mixture) =>
         [
             .. candidates
@@ -82,7 +82,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         ];
 
     /// <summary>
-    /// Returns the 1-based rank that each mixture would give a capability, or 0 if it would not be ranked. The result is the input to
+    /// Returns the 1-based rank of a capability under each candidate weighting of the rankers, or 0 where it would not be ranked. The result is the input to
     /// <see cref="Fusion.With"/>.
     /// </summary>
     public static IReadOnlyList<int> GetRanks(IReadOnlyList<RankerScores> candidates, string capability, bool withEmbedder)
@@ -157,7 +157,9 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         return Math.Round(Math.Clamp(Math.Max(used, (nearer - ChanceSimilarity) / (1 - ChanceSimilarity)), 0, 1), 6);
     }
 
-    /// <summary>Returns the cosine of the nearest capability and the baseline cosine between the query and unrelated texts.</summary>
+    /// <summary>
+    /// Returns two cosine similarities for a query: that of the nearest capability, and an estimate of the typical value for unrelated texts.
+    /// </summary>
     private static (double Nearest, double Usual) GetSimilarityBaseline(IReadOnlyList<Scored> embedded) =>
         embedded.Count == 0
             ? (0, 1)

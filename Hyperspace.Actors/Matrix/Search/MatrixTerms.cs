@@ -5,8 +5,8 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// Converts text into the terms that the outcome ranker counts. The conversion is identical on every peer. A term is the 32-bit FNV-1a hash of the UTF-8 bytes
-/// of a lowercase, stemmed word, so the sums contain no plain words.
+/// Converts text into the terms for which successes and failures are counted. The conversion is identical on every peer. Each word is lowercased and stemmed,
+/// and its term is the 32-bit FNV-1a hash of its UTF-8 bytes. The shared counts therefore contain no plain words.
 /// </summary>
 internal static class MatrixTerms
 {

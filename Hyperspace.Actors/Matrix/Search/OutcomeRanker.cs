@@ -9,25 +9,27 @@ namespace Hyperspace.Actors.Matrix.Search;
 internal readonly record struct Scored(string Capability, double Score);
 
 /// <summary>
-/// Ranks capabilities by usage outcomes with the Rocchio method: positive sums minus negative sums, over all authors, weighted by local trust. Tracks changes
-/// to a <see cref="MatrixModel"/>. The sums are integers, so the result does not depend on the order of changes.
+/// Ranks capabilities by how well they worked for similar queries, using the Rocchio method. Failures are subtracted from successes, and each author's counts
+/// are weighted by this peer's trust in the author. The ranker tracks changes to a <see cref="MatrixModel"/>. The counts are integers, so the result does not
+/// depend on the order of changes.
 /// </summary>
 internal sealed class OutcomeRanker
 {
     /// <summary>
-    /// The maximum number of outcomes per capability that count in full. The cap applies to each remote author and to all remote authors combined, so that a
-    /// thousand votes from one identity, or from ten, do not count as a thousand peers.
+    /// The maximum number of remote outcomes per capability that count in full. The cap applies to each remote author and also to all remote authors combined.
+    /// This prevents a few identities from gaining influence by sending thousands of votes.
     /// </summary>
     public const int MaxFullWeightOutcomes = 64;
 
     /// <summary>The weight of a failure relative to a success.</summary>
     private const double FailureWeight = 0.25;
 
-    /// <summary>A constant added to the length of every sum vector, so that a capability with few outcomes scores low.</summary>
+    /// <summary>A constant that is added to the denominator of the cosine similarity, so that a capability with few outcomes scores low.</summary>
     private const double LengthSmoothing = 24;
 
     /// <summary>
-    /// The number of imaginary outcomes for unrelated queries. These prevent words from becoming stop words while all outcomes concern the same topic.
+    /// The number of fictitious, unrelated queries that are assumed when computing how rare a word is. Without them, if all real queries were about one topic,
+    /// that topic's words would get almost no weight.
     /// </summary>
     private const double UnrelatedPseudoCount = 32;
 
@@ -62,7 +64,7 @@ internal sealed class OutcomeRanker
         model.Changed += OnSumsChanged;
     }
 
-    /// <summary>Applies new author weights. The cost is proportional to the size of the sums of the authors whose weight changed.</summary>
+    /// <summary>Applies new author weights. The running time is proportional to the amount of data from authors whose weight changed.</summary>
     public void UpdateWeights(Func<string, double> weightOf)
     {
         _weightOf = weightOf;
@@ -79,8 +81,9 @@ internal sealed class OutcomeRanker
     }
 
     /// <summary>
-    /// Returns the capabilities that were used for similar queries, best first, with ties broken by id. The score combines the query's cosine similarity to the
-    /// square roots of the success counts and of the failure counts. Scores are at most 1, and are negative if failures outweigh successes.
+    /// Returns the capabilities that were used for similar queries, best first, with ties broken by id. Each capability has a success vector and a failure
+    /// vector, which hold the square roots of its counts per term. The score combines the query's cosine similarity to these two vectors. Scores are at most 1,
+    /// and are negative if failures outweigh successes.
     /// </summary>
     public IReadOnlyList<Scored> Rank(ReadOnlySpan<uint> terms)
     {
@@ -137,7 +140,7 @@ internal sealed class OutcomeRanker
     }
 
     /// <summary>
-    /// Recounts an author's other capabilities when the author's outcome count has doubled or halved. Does nothing while the author is being removed.
+    /// Rescales an author's influence on term rarity after the author's outcome count has doubled or halved. Does nothing while the author is being removed.
     /// </summary>
     private void UpdateShift(string author, AuthorWeight authorWeight, string excludedCapability)
     {
@@ -245,7 +248,9 @@ internal sealed class OutcomeRanker
 
         public ulong Outcomes { get; set; }
 
-        /// <summary>The number of times that each outcome's contribution to term rarity is halved.</summary>
+        /// <summary>
+        /// The number of times that this author's influence on term rarity is halved. This keeps an author with many outcomes from dominating.
+        /// </summary>
         public int UpdateShift { get; set; }
     }
 
@@ -258,10 +263,10 @@ internal sealed class OutcomeRanker
 
         public string Capability { get; } = capability;
 
-        /// <summary>The length of the vector of square roots of the success counts.</summary>
+        /// <summary>The Euclidean length of the success vector, which holds the square root of each term's success count.</summary>
         public double GoodLength => Math.Sqrt(GetEffectiveCount(_all.Good, _localTotals.Good));
 
-        /// <summary>The length of the vector of square roots of the failure counts.</summary>
+        /// <summary>The Euclidean length of the failure vector, which holds the square root of each term's failure count.</summary>
         public double BadLength => Math.Sqrt(GetEffectiveCount(_all.Bad, _localTotals.Bad));
 
         public bool IsEmpty => _all is { Good: 0, Bad: 0 } && _outcomesOfOthers == 0;
@@ -269,7 +274,8 @@ internal sealed class OutcomeRanker
         private double ShareOfOthers => _outcomesOfOthers > MaxFullWeightOutcomes * Unit ? MaxFullWeightOutcomes * (double)Unit / _outcomesOfOthers : 1;
 
         /// <summary>
-        /// Returns a term's effective counts. Local outcomes count in full, and all remote outcomes combined are capped at <see cref="MaxFullWeightOutcomes"/>.
+        /// Returns a term's success and failure counts for ranking. Local outcomes count in full. Remote outcomes are scaled down if together they exceed
+        /// <see cref="MaxFullWeightOutcomes"/>.
         /// </summary>
         public (double Good, double Bad) GetEffectiveCount(uint term, (long Good, long Bad) all)
         {

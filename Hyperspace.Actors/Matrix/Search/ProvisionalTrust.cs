@@ -1,11 +1,11 @@
 namespace Hyperspace.Actors.Matrix.Search;
 
-/// <summary>Divides the provisional weight among unconfirmed authors.</summary>
+/// <summary>Limits the combined influence of authors that have not earned any trust yet.</summary>
 internal static class ProvisionalTrust
 {
     /// <summary>
-    /// Returns a function that gives each author a weight from 0 to 1. An author gets its earned weight if it has any, and otherwise an equal share of one
-    /// provisional weight. Many new identities together therefore weigh no more than one.
+    /// Returns a function that gives each author a weight from 0 to 1. An author that has earned trust gets its earned weight. All other authors share the
+    /// default weight of a single newcomer equally. Creating many new identities therefore adds no influence.
     /// </summary>
     /// <param name="authors">All authors.</param>
     /// <param name="weightOf">Returns an author's local weight, whether provisional or earned.</param>

@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// The words of a query, matched against a capability's own words. This absolute measure separates relevant hits from hits that rank first only because nothing
-/// better exists. The measure is needed because <see cref="MatrixRanker"/> scores are relative to the best hit.
+/// Measures how well the words of a query match the words of a capability. <see cref="MatrixRanker"/> scores are relative to the best hit, so even a poor hit
+/// can rank first. This measure is absolute, so it shows whether a hit is actually relevant.
 /// </summary>
 internal sealed class QueryWords(string query)
 {

@@ -5,15 +5,15 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Matrix.Sync;
 
 /// <summary>
-/// Builds the requests and replies of <c>matrix.sync</c>. Peers exchange per-author digests, then the envelope keys of authors whose digests differ, then the
-/// missing envelopes.
+/// Builds the requests and replies of <c>matrix.sync</c>. Two peers first compare a hash of each author's envelopes. Where the hashes differ, they exchange
+/// that author's envelope keys, and then the missing envelopes.
 /// </summary>
 internal static class MatrixSync
 {
     /// <summary>The maximum number of authors in one request.</summary>
     public const int MaxAuthorsPerRequest = 512;
 
-    /// <summary>The maximum number of keys in one reply, and of envelopes in one request.</summary>
+    /// <summary>The maximum number of envelope keys that one reply can list, and the maximum number of envelopes that one request can ask for.</summary>
     public const int MaxKeys = 16384;
 
     private const int MaxReplyBytes = 384 * 1024;

@@ -7,13 +7,13 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>A peer that is eligible to host vnodes.</summary>
+/// <summary>A peer that is eligible to host vnodes (partitions of the distributed memory).</summary>
 /// <param name="Peer">The peer's id.</param>
 /// <param name="Range">The peer's address range, or null if its address is local or unknown.</param>
 internal sealed record RingMember(PeerId Peer, string? Range)
 {
     /// <summary>
-    /// Returns the range that an address belongs to. Only one peer per range can host a given vnode, because an operator's addresses are usually adjacent.
+    /// Returns the network prefix of an IP address. Peers with the same prefix often have the same operator, so only one of them can host a given vnode.
     /// </summary>
     /// <returns>The first 24 bits of an IPv4 address or the first 48 bits of an IPv6 address, or null if the address is not public.</returns>
     public static string? GetAddressRange(IPAddress address)
@@ -24,8 +24,9 @@ internal sealed record RingMember(PeerId Peer, string? Range)
 }
 
 /// <summary>
-/// Assigns vnodes to replica peers by rendezvous hashing. The peers with the highest hash of peer and vnode are chosen, so a peer that joins or leaves moves
-/// only its own share. The ring is immutable, and the same members produce the same ring on every peer.
+/// Assigns vnodes (partitions of the distributed memory) to peers by rendezvous hashing. Each peer is hashed together with the vnode, and the peers with the
+/// highest hashes host that vnode. When a peer joins or leaves, only the vnodes that it hosts are moved. The ring is immutable, and the same members produce
+/// the same ring on every peer.
 /// </summary>
 internal sealed class PlacementRing
 {
@@ -67,7 +68,10 @@ internal sealed class PlacementRing
     /// <param name="peer">The peer's id.</param>
     public bool Contains(string peer) => _ids.Contains(peer);
 
-    /// <summary>Returns a vnode's preference list. The first three peers are its replicas, and the rest are fallbacks for unavailable replicas.</summary>
+    /// <summary>
+    /// Returns the peers that can host a vnode, in order of preference. The first three are the vnode's replicas, and the rest are fallbacks for unavailable
+    /// replicas.
+    /// </summary>
     public IReadOnlyList<PeerId> PreferenceList(int vnode) => _preferenceLists[vnode];
 
     /// <summary>Returns whether a peer is one of a vnode's replicas.</summary>

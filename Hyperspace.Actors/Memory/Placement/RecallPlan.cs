@@ -13,9 +13,9 @@ namespace Hyperspace.Actors.Memory.Placement;
 internal sealed record ReplicaQuery(PeerId Peer, IReadOnlyList<int> Vnodes, IReadOnlyList<int> Uncounted, IReadOnlyList<ulong> Searched);
 
 /// <summary>
-/// Plans which peers to query so that each vnode is read from two replicas. A note is acknowledged once two of its three replicas have it, so at least one
-/// queried replica has the note. If this peer is one of the two, the other replica searches only the vnodes that differ. Failed peers are replaced with other
-/// replicas. This type does no I/O.
+/// Plans which peers to query so that each vnode is read from two replicas. A write is acknowledged once two of the three replicas have the note, so reading
+/// any two finds it. If this peer is one of the two queried replicas, the other one skips the vnodes whose content is identical on both. When a query fails,
+/// another replica is queried instead. This type does no I/O.
 /// </summary>
 /// <param name="placement">The current replica placement.</param>
 internal sealed class RecallPlan(ReplicaPlacement placement)
@@ -82,7 +82,9 @@ internal sealed class RecallPlan(ReplicaPlacement placement)
     /// <summary>Records that a query to a peer failed.</summary>
     public void MarkFailed(PeerId peer) => _failed.Add(peer);
 
-    /// <summary>Covers vnodes with as few peers as possible, preferring this peer and then peers that are already being queried.</summary>
+    /// <summary>
+    /// Chooses as few peers as possible that together host the given vnodes. This peer is preferred, followed by peers that are already being queried.
+    /// </summary>
     private Dictionary<PeerId, List<int>> Cover(IReadOnlyList<int> vnodes, Func<int, IEnumerable<PeerId>> excluded, IReadOnlyCollection<PeerId> alreadyQueried)
     {
         var eligible = new Dictionary<PeerId, List<int>>();
@@ -119,9 +121,9 @@ internal sealed class RecallPlan(ReplicaPlacement placement)
     }
 
     /// <summary>
-    /// Returns the replicas to query for a vnode. The candidates are the first three responsive peers in the preference list, because they receive new notes.
-    /// Among them, the peers that announced the most records are chosen, because a peer that has just joined is incomplete. Later peers are considered only
-    /// while the first three have no records.
+    /// Returns the replicas to query for a vnode. The candidates are the first three responsive peers in the vnode's preference list, because new notes are
+    /// written to them. Of these, the peers that announced the most records are chosen, because a peer that has just joined may lack records. Peers further
+    /// down the list are considered only if the first three have no records.
     /// </summary>
     private List<PeerId> GetEligibleReplicas(int vnode, HashSet<PeerId> excluded)
     {

@@ -11,7 +11,7 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>A verified announcement from a replica peer.</summary>
+/// <summary>A verified message in which a peer announces the vnodes that it hosts.</summary>
 /// <param name="Replica">The peer and the vnodes that it hosts.</param>
 /// <param name="IsLeaving">Whether the peer has stopped hosting vnodes.</param>
 /// <param name="Addresses">The listen addresses that the peer claims. They are verified only when dialed.</param>
@@ -26,7 +26,7 @@ internal static class ReplicaAnnouncements
     // A peer that was offline for longer announces itself again when it returns.
     private static readonly TimeSpan MaxAge = TimeSpan.FromHours(1);
 
-    /// <summary>The record definition for <see cref="Topics.Memory"/>.</summary>
+    /// <summary>The parser and validator for messages on <see cref="Topics.Memory"/>.</summary>
     internal static RecordTopic<ReplicaAnnouncement> Topic { get; } = new(Read);
 
     /// <summary>Creates a signed announcement of the vnodes that this peer hosts.</summary>
@@ -112,7 +112,7 @@ internal static class ReplicaAnnouncements
         );
     }
 
-    /// <summary>Returns the address range of the first public address, or null if no address is public.</summary>
+    /// <summary>Returns the network prefix of the first public IP address, or null if no address is public.</summary>
     public static string? GetAddressRange(IReadOnlyList<Multiaddr> addresses) =>
         addresses
             .Select(address => IPAddress.TryParse(address.GetValue("ip4") ?? address.GetValue("ip6"), out var ip) ? RingMember.GetAddressRange(ip) : null)

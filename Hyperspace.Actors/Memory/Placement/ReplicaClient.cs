@@ -18,7 +18,7 @@ internal sealed class ReplicaClient(IRpc rpc)
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Stores records of one vnode on a peer. Returns null once they are on the peer's disk, or otherwise the refusal.</summary>
+    /// <summary>Stores records of one vnode on a peer. Returns null once the records are on that peer's disk, or a refusal if they were not stored.</summary>
     public async Task<Refusal?> PutAsync(PeerId peer, IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken)
     {
         foreach (var batch in SplitIntoBatches(records))
@@ -34,7 +34,7 @@ internal sealed class ReplicaClient(IRpc rpc)
         return null;
     }
 
-    /// <summary>Returns the ids of the given records that a peer is missing, or null if the call fails.</summary>
+    /// <summary>Asks a peer which of the given records it is missing. Returns their ids, or null if the call fails.</summary>
     public async Task<IReadOnlySet<string>?> FindMissingAsync(PeerId peer, int vnode, IReadOnlyList<string> ids, CancellationToken cancellationToken)
     {
         var missing = new HashSet<string>(StringComparer.Ordinal);
@@ -69,7 +69,7 @@ internal sealed class ReplicaClient(IRpc rpc)
         return reply?.Envelopes.Count > 0 ? reply.Envelopes[0].Memory : null;
     }
 
-    /// <summary>Fetches all records authored by this peer that another peer stores. If a call fails, returns the records received so far.</summary>
+    /// <summary>Asks another peer for all records that this peer authored. If a call fails, returns the records received so far.</summary>
     public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> GetAuthoredRecordsAsync(PeerId peer, CancellationToken cancellationToken)
     {
         var (records, request, bytes) = (new List<ReadOnlyMemory<byte>>(), new MemoryOwnRequest(), 0L);

@@ -2,7 +2,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>An immutable snapshot of replica placement.</summary>
+/// <summary>An immutable snapshot of which peers host which vnodes.</summary>
 /// <param name="LocalPeerId">The id of this peer.</param>
 /// <param name="Ring">The ring that assigns vnodes to peers.</param>
 /// <param name="Table">The latest announcement of each replica peer.</param>
@@ -11,7 +11,7 @@ internal sealed record ReplicaPlacement(PeerId LocalPeerId, PlacementRing Ring, 
     private IReadOnlyList<ReplicaQuery>? _initialQueries;
 
     /// <summary>
-    /// Returns the first-round queries of every <see cref="RecallPlan"/>. The queries cover all vnodes, so they are computed once and cached.
+    /// Returns the queries that every <see cref="RecallPlan"/> sends first. They are the same for every search, so they are computed once and cached.
     /// </summary>
     public IReadOnlyList<ReplicaQuery> GetInitialQueries(Func<IReadOnlyList<ReplicaQuery>> create) => _initialQueries ??= create();
 }

@@ -18,7 +18,9 @@ internal readonly record struct VnodeContent(int Count, ulong Fingerprint);
 /// <param name="Vnodes">A summary of each vnode that the peer hosts.</param>
 internal sealed record ReplicaPeer(PeerId Peer, string? Range, HybridTime Announced, DateTimeOffset LastSeen, ImmutableDictionary<int, VnodeContent> Vnodes)
 {
-    /// <summary>The address range observed on connections to the peer if it differs from the announced range, or null if no mismatch is known.</summary>
+    /// <summary>
+    /// The network prefix that the peer actually connects from, if it differs from the prefix that the peer announced. Null if no mismatch is known.
+    /// </summary>
     public string? VerifiedRange { get; init; }
 
     /// <summary>Returns the summary of the peer's records for a vnode.</summary>
@@ -51,7 +53,7 @@ internal sealed record ReplicaTable(ImmutableDictionary<PeerId, ReplicaPeer> Rep
     /// <summary>Returns the table without a peer that announced its departure.</summary>
     public ReplicaTable Without(PeerId peer) => Replicas.ContainsKey(peer) ? new ReplicaTable(Replicas.Remove(peer)) : this;
 
-    /// <summary>Updates the last-seen time and observed address range of connected peers, and removes peers that have been absent for too long.</summary>
+    /// <summary>Updates the last-seen time and the network prefix of each connected peer. Also removes peers that have been absent for too long.</summary>
     /// <param name="connected">The connected peers.</param>
     /// <param name="now">The current time.</param>
     /// <param name="maxAbsence">The maximum time that a peer can be absent before it is removed.</param>

@@ -3,15 +3,15 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>Determines which of the peers that offer to host vnodes are members of the ring. This type is immutable.</summary>
+/// <summary>Decides which peers are allowed to host vnodes, among those that offer to. This type is immutable.</summary>
 /// <param name="RequiresUptime">Whether only proven peers host vnodes, which is the case when there are enough of them.</param>
 /// <param name="Proven">The peers that have high uptime and an acceptable reputation.</param>
 /// <param name="Excluded">The peers that are excluded for low reputation.</param>
 internal sealed record RingMembership(bool RequiresUptime, ImmutableHashSet<PeerId> Proven, ImmutableHashSet<PeerId> Excluded)
 {
     /// <summary>
-    /// The number of proven peers at which only proven peers host vnodes. With 30 peers, each hosts a tenth of all vnodes, and three simultaneous failures lose
-    /// no data in five of six cases. With fewer peers, both the load and the risk grow quickly.
+    /// The number of peers with proven high uptime that must exist before all other peers are excluded from hosting vnodes. With 30 peers, each hosts a tenth
+    /// of all vnodes. If three of them fail simultaneously, the chance of losing data is one in six. With fewer peers, both the load and the risk grow quickly.
     /// </summary>
     public const int MinProvenPeers = 30;
 
@@ -40,7 +40,7 @@ internal sealed record RingMembership(bool RequiresUptime, ImmutableHashSet<Peer
         return new RingMembership(proven.Count >= (RequiresUptime ? MinProvenPeersToContinue : MinProvenPeers), proven, excluded);
     }
 
-    /// <summary>Returns the given peers that are ring members, ordered by peer id.</summary>
+    /// <summary>Returns those of the given peers that are allowed to host vnodes, ordered by peer id.</summary>
     public IReadOnlyList<RingMember> SelectMembers(IEnumerable<RingMember> candidates)
     {
         var members = candidates

@@ -6,7 +6,10 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>Stores the observed uptime of replica peers in the data directory, so that a restart does not put them on probation again.</summary>
+/// <summary>
+/// Stores the observed uptime of replica peers in the data directory. Without this file, they would have to prove their uptime again whenever this peer
+/// restarts.
+/// </summary>
 /// <param name="dataDirectory">The data directory.</param>
 internal sealed class UptimeFile(string dataDirectory)
 {

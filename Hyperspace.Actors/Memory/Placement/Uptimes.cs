@@ -28,8 +28,8 @@ internal readonly record struct Uptime(TimeSpan Observed, TimeSpan Online)
     }
 
     /// <summary>
-    /// Returns whether the peer has high uptime and has completed probation. An already proven peer has a lower threshold, so that vnodes do not move back and
-    /// forth.
+    /// Returns whether the peer has been observed for long enough and has high uptime. The threshold is lower for a peer that has already qualified, so that
+    /// vnodes do not move back and forth.
     /// </summary>
     public bool IsProven(bool wasProven) => Observed >= Probation && Availability >= (wasProven ? MinAvailabilityToRemain : MinAvailabilityToQualify);
 }
@@ -39,7 +39,10 @@ internal readonly record struct Uptime(TimeSpan Observed, TimeSpan Online)
 /// <param name="Until">The end of the observed period, or null if this peer has never observed.</param>
 internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTimeOffset? Until)
 {
-    /// <summary>The maximum number of tracked peers. Identities are free to create, so the peers with the longest online time are retained.</summary>
+    /// <summary>
+    /// The maximum number of tracked peers. The peers with the longest online time are retained, so an attacker cannot displace them by creating new
+    /// identities.
+    /// </summary>
     public const int MaxPeers = 8192;
 
     // A peer that was offline for two weeks or more must qualify again, like a new identity.
@@ -52,8 +55,8 @@ internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTi
     public Uptime Get(PeerId peer) => Peers.GetValueOrDefault(peer);
 
     /// <summary>
-    /// Records that this peer started or woke from sleep. The gap counts as downtime for this peer only. Observation of other peers resumes once they have had
-    /// time to announce themselves.
+    /// Records that this peer started or woke from sleep. The time that it was away counts as its own downtime, and does not count against other peers.
+    /// Observation of other peers resumes once they have had time to announce themselves.
     /// </summary>
     public Uptimes Resume(PeerId self, DateTimeOffset now, TimeSpan maxAbsence)
     {

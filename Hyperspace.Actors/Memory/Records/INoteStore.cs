@@ -19,7 +19,7 @@ internal sealed record StorageGrant(string Author, long Bytes, DateTimeOffset Un
 internal interface INoteStore
 {
     /// <summary>
-    /// Writes a change. Changes are applied in call order. The task completes once the change is on disk, and in the peer's database if it has one.
+    /// Writes a change. Changes are applied in call order. The task completes once the change is on disk and, if the peer has a database, in that database too.
     /// </summary>
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The change was not written, for example because the disk is full.</exception>
     /// <exception cref="Configuration.DatabaseException">The change was written to the local file but not yet to the peer's database.</exception>

@@ -5,7 +5,10 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Memory.Records;
 
-/// <summary>The notes of one author and session. A scope is stored on a single vnode, because search also uses the words of adjacent notes.</summary>
+/// <summary>
+/// Identifies the notes that one author wrote in one session. These notes are stored together on one vnode, because a note's search score also depends on the
+/// notes before and after it.
+/// </summary>
 /// <param name="Author">The author's peer id.</param>
 /// <param name="Key">The scope key, as 32 lowercase hex digits.</param>
 internal readonly record struct MemoryScope(string Author, string Key)
@@ -18,7 +21,7 @@ internal readonly record struct MemoryScope(string Author, string Key)
     /// <summary>The vnode that stores the scope's notes.</summary>
     public int Vnode => GetVnode(Convert.FromHexString(Key));
 
-    /// <summary>Returns the scope of a session's shared notes. Any peer can derive this scope from the author and session id.</summary>
+    /// <summary>Returns the scope (the storage group) of a session's shared notes. Any peer can derive this scope from the author and session id.</summary>
     public static MemoryScope ForSharedNotes(string author, SessionId session) =>
         new(author, Convert.ToHexStringLower(SHA256.HashData([.. Domain, .. Encoding.UTF8.GetBytes(author + "\n" + session.Value)]), 0, KeyBytes));
 

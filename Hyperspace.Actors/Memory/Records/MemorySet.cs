@@ -17,8 +17,8 @@ internal sealed record MemorySetAddResult(bool IsNew, IReadOnlyList<NoteInfo> Re
 }
 
 /// <summary>
-/// A set of memory records: the union of all received records, minus forgotten notes. The same records produce the same set in any order, independent of
-/// clocks. Readable notes are added to a full-text index. Only searches are thread-safe.
+/// A set of memory records. It contains every received record except deleted notes. The result is the same regardless of the order in which records arrive, and
+/// does not depend on clocks. Notes that this peer can read are added to a full-text index. Only searches are thread-safe.
 /// </summary>
 /// <param name="words">Splits notes into search terms.</param>
 /// <param name="read">Returns a note's content, or null if the note is encrypted for another peer.</param>
@@ -46,10 +46,10 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
     /// <summary>Returns whether the set contains a record.</summary>
     public bool Contains(string id) => _records.ContainsKey(id);
 
-    /// <summary>Returns a note, or null if it does not exist or was forgotten.</summary>
+    /// <summary>Returns a note, or null if it does not exist or was deleted.</summary>
     public NoteInfo? Find(string id) => _records.GetValueOrDefault(id)?.Note;
 
-    /// <summary>Returns the id of the note that replaces a note, or null if it was not replaced. This method is thread-safe.</summary>
+    /// <summary>Returns the id of the newer note that replaces the given note, or null if there is none. This method is thread-safe.</summary>
     public string? GetReplacementId(NoteInfo note)
     {
         lock (_gate)
@@ -58,7 +58,7 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
         }
     }
 
-    /// <summary>Searches the notes that match a filter. The index must not be shared with another set.</summary>
+    /// <summary>Searches the notes that match a filter. Use this method only if the set has its own full-text index.</summary>
     public RecallResult Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit)
     {
         var nowMs = (ulong)now.ToUnixTimeMilliseconds();
@@ -66,7 +66,7 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
         return result with { Candidates = [.. result.Candidates.Select(candidate => candidate with { ReplacedBy = GetReplacementId(candidate.Note!) })] };
     }
 
-    /// <summary>Returns the highest sequence number used in a scope.</summary>
+    /// <summary>Returns the highest sequence number used by the notes of one author and session.</summary>
     public ulong GetLastSeq(MemoryScope scope) => _tombstones.GetValueOrDefault(scope)?.GetLastSeq ?? 0;
 
     /// <summary>Returns whether a note was forgotten.</summary>
@@ -81,7 +81,9 @@ internal sealed class MemorySet(NoteTokenizer words, Func<ItemRecord, MemoryCont
         }
     }
 
-    /// <summary>Loads previously stored records, which must not be in the set yet. Their notes are added to the index contiguously.</summary>
+    /// <summary>
+    /// Loads previously stored records, which must not be in the set yet. Their notes are indexed together, so that they are adjacent in memory.
+    /// </summary>
     public void Load(IReadOnlyCollection<MemoryRecord> records)
     {
         lock (_gate)
@@ -207,7 +209,7 @@ internal sealed record NoteInfo
 
     public required MemoryScope Scope { get; init; }
 
-    /// <summary>The note's sequence number within its scope.</summary>
+    /// <summary>The note's sequence number among its author's notes in the same session.</summary>
     public required ulong Seq { get; init; }
 
     public ulong WallMs { get; init; }

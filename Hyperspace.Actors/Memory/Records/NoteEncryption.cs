@@ -9,8 +9,8 @@ using NSec.Cryptography;
 namespace Hyperspace.Actors.Memory.Records;
 
 /// <summary>
-/// Encrypts private notes with XChaCha20-Poly1305 under a dedicated key (<c>memory.key</c>), bound to the author and scope. Other peers can see only an
-/// encrypted note's author, its size in 256-byte steps, and the time at which it was written.
+/// Encrypts private notes with XChaCha20-Poly1305, using a dedicated key (<c>memory.key</c>). A ciphertext is valid only for its original author and session.
+/// Other peers can see only who wrote an encrypted note, when it was written, and its size in 256-byte steps.
 /// </summary>
 internal sealed class NoteEncryption : IDisposable
 {
@@ -64,7 +64,9 @@ internal sealed class NoteEncryption : IDisposable
         _secret = new Secret(secret);
     }
 
-    /// <summary>Returns the scope of a session's private notes. The scope cannot be linked to the session without the key.</summary>
+    /// <summary>
+    /// Returns the scope (the storage group) of a session's private notes. Without the encryption key, the session cannot be identified from the scope.
+    /// </summary>
     public MemoryScope GetScope(string author, SessionId session) =>
         new(author, Convert.ToHexStringLower(HMACSHA256.HashData(_secret.Bytes, Encoding.UTF8.GetBytes("scope\n" + session.Value)), 0, MemoryScope.KeyBytes));
 
@@ -79,7 +81,7 @@ internal sealed class NoteEncryption : IDisposable
         return [.. nonce, .. Aead.Encrypt(_secret.Key, nonce, GetAssociatedData(scope), padded.ToByteArray())];
     }
 
-    /// <summary>Decrypts a note's content. Returns null if the note was encrypted with another key or for another scope.</summary>
+    /// <summary>Decrypts a note's content. Returns null if the note was encrypted with another key, or for another author or session.</summary>
     public MemoryContent? Decrypt(MemoryScope scope, ReadOnlySpan<byte> sealedContent)
     {
         if (sealedContent.Length <= Aead.NonceSize + Aead.TagSize)

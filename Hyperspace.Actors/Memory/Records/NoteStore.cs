@@ -248,7 +248,10 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         }
     }
 
-    /// <summary>Writes the changes that a process running an older version acknowledged but did not include in its copy of the file.</summary>
+    /// <summary>
+    /// Applies changes that are stored in a legacy format. An older version acknowledged these changes, but they are missing from its saved copy of the SQLite
+    /// file.
+    /// </summary>
     private void Replay(IReadOnlyList<byte[]> late)
     {
         using var transaction = _transaction = _writer.BeginTransaction();

@@ -56,11 +56,13 @@ internal sealed class Bm25Accumulator
         (DocumentFrequency, MaxScore) = (0, float.Epsilon);
     }
 
-    /// <summary>Prefetches a document's sums into the CPU cache.</summary>
+    /// <summary>Prefetches a document's running totals into the CPU cache.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Prefetch(int document) => CpuCache.Prefetch(ref _sums[document]);
 
-    /// <summary>Adds to a document's frequency of the current term. Returns 1 if this is the term's first occurrence in the document, or 0 otherwise.</summary>
+    /// <summary>
+    /// Increases the frequency of the current term in a document. Returns 1 if this is the term's first occurrence in the document, or 0 otherwise.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Add(int document, float frequency)
     {

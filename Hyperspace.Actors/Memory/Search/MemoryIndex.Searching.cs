@@ -102,7 +102,10 @@ internal sealed partial class MemoryIndex
         return (new DocumentCounts(sum.Notes, sum.ContextLength, new long[terms]), new DocumentCounts(sum.Scopes, sum.Length, new long[terms]));
     }
 
-    /// <summary>Adds a term to the scores. Returns the number of notes and scopes in the counted vnodes that contain the term.</summary>
+    /// <summary>
+    /// Adds one query term's contribution to the scores. Returns how many notes and how many sessions contain the term. Vnodes whose statistics another replica
+    /// reports are excluded from these two counts.
+    /// </summary>
     private (int Notes, int Scopes) AddTerm(List<ArraySegment<ulong>> postings, int term, QueriedVnodes vnodes)
     {
         var entries = CollectionsMarshal.AsSpan(_entries);
@@ -141,7 +144,8 @@ internal sealed partial class MemoryIndex
     }
 
     /// <summary>
-    /// Adds a posting to the scores of its note, the adjacent notes and its scope. Returns the number of notes and scopes that did not have the term before.
+    /// Adds one note's occurrences of a term to the scores of that note, its adjacent notes and its session. Returns how many of those notes and sessions
+    /// matched the term for the first time.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private (int Notes, int Scopes) AddPosting(ulong posting, int term, Span<Entry> entries)
@@ -165,7 +169,7 @@ internal sealed partial class MemoryIndex
         return (newNotes, _scopeScores.Add(entry.Scope, count));
     }
 
-    /// <summary>Returns the top notes according to this index's own counts, best first.</summary>
+    /// <summary>Returns the top notes, best first, scored with the term statistics of this index only.</summary>
     private List<int> SelectTopNotes(Func<NoteInfo, bool> filter, int limit)
     {
         var best = new PriorityQueue<int, (float Score, string Id)>(Math.Min(limit, 2 * MemoryLimits.MaxResults) + 1, RankComparer);
@@ -198,7 +202,9 @@ internal sealed partial class MemoryIndex
         return [.. best.UnorderedItems.OrderByDescending(item => item.Priority, RankComparer).Select(item => item.Element)];
     }
 
-    /// <summary>Builds candidates with the data that the caller needs to rescore the notes against the counts of all peers.</summary>
+    /// <summary>
+    /// Builds the search candidates. Each includes the data that the caller needs to rescore the note with the combined term statistics of all peers.
+    /// </summary>
     private List<Candidate> CreateCandidates(IEnumerable<int> numbers, List<ArraySegment<ulong>>[] postings)
     {
         var (candidates, frequenciesByScope) = (new List<Candidate>(), new Dictionary<int, float[]>());

@@ -4,9 +4,9 @@ using Hyperspace.Actors.Memory.Records;
 namespace Hyperspace.Actors.Memory.Search;
 
 /// <summary>
-/// A thread-safe full-text index of the notes of many vnodes. A note matches by its own words (BM25), with less weight by the words of adjacent notes in its
-/// scope, and slightly by the whole scope. The surrounding notes supply context, such as the subject of a pronoun. A note that follows a question inherits all
-/// words of that question. The weights were measured with LoCoMo (docs/benchmarks.md).
+/// A thread-safe full-text index of the notes of many vnodes. A note is scored mainly by its own words (BM25). The words of adjacent notes in the same session
+/// count less, and those of the whole session count slightly. These surrounding notes supply context, such as what a pronoun refers to. A note that follows a
+/// question inherits all words of that question. The weights were tuned on the LoCoMo benchmark (docs/benchmarks.md).
 /// </summary>
 internal sealed partial class MemoryIndex
 {
@@ -34,8 +34,8 @@ internal sealed partial class MemoryIndex
     private int _removed;
 
     /// <summary>
-    /// Adds the notes of one vnode in scope order. Adjacent notes are then contiguous in memory, which makes searches faster than adding the notes
-    /// individually.
+    /// Adds the notes of one vnode, sorted by session and position. Consecutive notes are then adjacent in memory, so searches are faster than if the notes
+    /// were added individually.
     /// </summary>
     public void AddAll(IEnumerable<(NoteInfo Note, WordCounts Words)> notes)
     {
@@ -82,7 +82,7 @@ internal sealed partial class MemoryIndex
         }
     }
 
-    /// <summary>Removes a note, if present, and its contribution to adjacent notes.</summary>
+    /// <summary>Removes a note if it is present. Its words then no longer count toward the scores of adjacent notes.</summary>
     public void Remove(string id)
     {
         lock (_gate)
@@ -157,7 +157,9 @@ internal sealed partial class MemoryIndex
         }
     }
 
-    /// <summary>Recomputes the context lengths that are affected by a change between two notes.</summary>
+    /// <summary>
+    /// Updates the context lengths of nearby notes after a note is inserted or removed. A context length is the number of words in a note and its neighbors.
+    /// </summary>
     private void UpdateAdjacentContextLengths(int previous, int next)
     {
         UpdateContextLength(previous);
@@ -260,7 +262,8 @@ internal sealed partial class MemoryIndex
         public int Number { get; set; }
 
         /// <summary>
-        /// The scope's notes in sequence order. Notes with the same sequence number, which can occur after an author's disk loss, are ordered by id.
+        /// The index numbers of the session's notes, ordered by sequence number and then by id. Two notes can have the same sequence number if their author
+        /// lost its disk.
         /// </summary>
         public SortedList<(ulong Seq, string Id), int> Numbers { get; } = new(SequenceComparer);
 

@@ -20,8 +20,8 @@ internal static partial class NoteSimilarity
     private const double CommonNameThreshold = 0.08;
 
     /// <summary>
-    /// Splits a note into the chunks that are embedded: single sentences, or groups of sentences in a long note. A note's similarity is that of its most
-    /// similar chunk.
+    /// Splits a note into chunks, which are embedded separately. A chunk is one sentence, or a group of sentences if the note is long. A note is scored by the
+    /// chunk that is most similar to the query.
     /// </summary>
     public static IReadOnlyList<string> SplitIntoChunks(string text)
     {
@@ -31,7 +31,7 @@ internal static partial class NoteSimilarity
     }
 
     /// <summary>
-    /// Removes names that occur in many notes from a query before it is embedded. A model would otherwise treat such a name as the topic and match every note
+    /// Prepares a query for embedding by removing names that occur in many notes. The model would otherwise treat such a name as the topic and match every note
     /// that contains it.
     /// </summary>
     /// <param name="query">The query text.</param>
@@ -50,8 +50,8 @@ internal static partial class NoteSimilarity
         chunks.Where(part => part.Length == query.Length).Select(part => (double?)TensorPrimitives.Dot<float>(query, part)).Max();
 
     /// <summary>
-    /// Reranks notes by keyword score and semantic similarity. The top score remains the best keyword score. A note with no query word (score 0) is dropped
-    /// unless it is among the most similar.
+    /// Reranks notes by keyword score and semantic similarity. Scores are scaled so that the highest one equals the best keyword score. A note that contains no
+    /// query word is kept only if it is among the most semantically similar.
     /// </summary>
     /// <param name="notes">The notes with their keyword scores.</param>
     /// <param name="similarities">The similarity of each note, or null if it is unknown. The mean is used for unknown values.</param>

@@ -27,6 +27,6 @@ internal sealed class QueriedVnodes
     /// <summary>Returns whether a vnode is searched.</summary>
     public bool IsSearched(int vnode) => _searched[vnode];
 
-    /// <summary>Returns whether a vnode is included in the document counts.</summary>
+    /// <summary>Returns whether a vnode's notes are included in the BM25 statistics of the result.</summary>
     public bool IsCounted(int vnode) => _counted[vnode];
 }

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Memory.Records;
 
 namespace Hyperspace.Actors.Memory.Search;
 
-/// <summary>The corpus statistics that BM25 needs to score a term identically, regardless of which peer stores the documents.</summary>
+/// <summary>The corpus statistics for BM25. They are combined across peers, so that a note's score does not depend on which peer stores it.</summary>
 /// <param name="Count">The number of documents.</param>
 /// <param name="Length">The total number of words in all documents.</param>
 /// <param name="DocumentFrequencies">For each query term, the number of documents that contain it.</param>
@@ -93,16 +93,23 @@ internal sealed record RecallResult(DocumentCounts Items, DocumentCounts Scopes,
     // The weight of the scope's score, which is added to each note in the scope.
     private const double ScopeWeight = 0.4;
 
-    /// <summary>Combines a note's own score with its scope's score. Both inputs are relative to the best score of their kind.</summary>
+    /// <summary>
+    /// Combines a note's own score with the score of its whole session. The inputs must be relative to the best note score and the best session score,
+    /// respectively.
+    /// </summary>
     public static double CombineScores(double item, double scope, bool isQuestion) => (item + (ScopeWeight * scope)) * (isQuestion ? QuestionWeight : 1);
 
-    /// <summary>Returns the minimum own score that a note needs to reach a combined score, assuming the best scope score.</summary>
+    /// <summary>
+    /// Returns the lowest score that a note needs by itself to reach the given combined score. Assumes that the note's session has the best possible score.
+    /// </summary>
     public static double GetMinItemScore(double score) => score - ScopeWeight;
 
     /// <summary>Returns an empty result.</summary>
     public static RecallResult None(int terms) => new(DocumentCounts.None(terms), DocumentCounts.None(terms), []);
 
-    /// <summary>Returns the result with only its candidates, for use when the same documents are counted elsewhere.</summary>
+    /// <summary>
+    /// Returns the result without its BM25 statistics. Use this method when another result already includes the statistics of the same notes.
+    /// </summary>
     public RecallResult WithoutCounts(int terms) => None(terms) with { Candidates = Candidates };
 
     /// <summary>Merges the results of several indexes as if they came from one combined index.</summary>
@@ -114,8 +121,9 @@ internal sealed record RecallResult(DocumentCounts Items, DocumentCounts Scopes,
         );
 
     /// <summary>
-    /// Returns the top candidates, best first. The best candidate's score is the fraction of query terms that it contains, with partial credit for adjacent
-    /// notes. The other scores are relative to that score. A score of 1 means that every term matched, and a low top score means that no note matches well.
+    /// Returns the top candidates, best first. The best candidate's score is the fraction of the query terms that it contains. Terms that occur only in
+    /// adjacent notes count partially. The other scores are relative to the best score. A score of 1 means that every term matched, and a low top score means
+    /// that no note matches well.
     /// </summary>
     public IReadOnlyList<(Candidate Candidate, double Score)> Rank(int limit)
     {

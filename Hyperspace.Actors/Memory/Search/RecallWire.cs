@@ -16,7 +16,7 @@ internal static class RecallWire
             WithTerm = { counts.DocumentFrequencies.Select(count => (uint)count) },
         };
 
-    /// <summary>Converts a candidate to its wire message. The record is omitted if the envelope is null.</summary>
+    /// <summary>Converts a search candidate to its wire message. The signed note is included only if an envelope is passed.</summary>
     public static MemoryCandidate Write(Candidate candidate, SignedEnvelope? envelope) =>
         new()
         {

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Hyperspace.Actors.Memory.Search;
 
 /// <summary>
-/// An inverted index from terms to items and frequencies, with 8 bytes per posting. New postings are buffered, then stored in sorted segments that are merged
-/// when they reach a similar size. This type is not thread-safe.
+/// An inverted index that maps each term to its postings. A posting takes 8 bytes and holds an item number and the term's frequency in that item. New postings
+/// are buffered and then stored in sorted segments. Segments of similar size are merged. This type is not thread-safe.
 /// </summary>
 internal sealed class TermPostings
 {
@@ -30,7 +30,7 @@ internal sealed class TermPostings
     /// <summary>Returns the term frequency of a posting, which is capped at 31.</summary>
     public static int GetFrequency(ulong posting) => (int)(posting & MaxCount);
 
-    /// <summary>Returns an item's term frequency from the postings of one term, or 0 if the item is not in them.</summary>
+    /// <summary>Looks up an item in the postings of one term. Returns the term's frequency in that item, or 0 if the item is not found.</summary>
     public static int GetFrequency(IReadOnlyList<ArraySegment<ulong>> postings, int item)
     {
         foreach (var segment in postings)

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// The records of the vnodes that this peer hosts, as loaded by each <see cref="MemoryShardActor"/>, and their full-text index. All vnodes share one index,
-/// because a query covers hundreds of them. Searches run outside the actors, on the caller's thread.
+/// Holds the records that this peer hosts as a replica, and their full-text index. Each <see cref="MemoryShardActor"/> loads the records of one vnode. All
+/// vnodes share one index, because a query covers hundreds of vnodes. Searches run outside the actors, on the caller's thread.
 /// </summary>
 /// <param name="store">The store that holds the records' bytes.</param>
 /// <param name="time">The time source.</param>

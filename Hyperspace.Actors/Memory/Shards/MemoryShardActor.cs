@@ -14,8 +14,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// The replica of one vnode on this peer. The actor stores the vnode's records and adds their text to the peer's full-text index. Records are acknowledged once
-/// they are on disk, and missing records are fetched from other replicas.
+/// The actor that manages this peer's replica of one vnode (a partition of the distributed memory). It stores the vnode's records and adds their text to the
+/// peer's full-text index. Records are acknowledged once they are on disk, and missing records are fetched from other replicas.
 /// </summary>
 internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 {

@@ -12,8 +12,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// Tracks replica placement and hosts a <see cref="MemoryShardActor"/> for each vnode assigned to this peer. The actor directs shards to fetch missing records
-/// from other replicas, and drops vnodes that have been handed off. The actor also serves put and sync requests from other peers.
+/// Tracks which peers host which vnodes, and runs a <see cref="MemoryShardActor"/> for each vnode assigned to this peer. The actor instructs these children to
+/// fetch missing records from other replicas, and deletes vnodes that have moved to other peers. It also handles write and sync requests from other peers.
 /// </summary>
 internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
 {
@@ -184,8 +184,8 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Fetches the records that another replica has and this peer should store. Does nothing while the ring is changing, because a joining peer initially sees
-    /// only one other peer and would claim every vnode.
+    /// Fetches from another replica the records that this peer should store but lacks. Does nothing while the set of hosting peers is changing. A peer that has
+    /// just joined knows only one other peer at first, so it would otherwise fetch every vnode.
     /// </summary>
     private void PullFrom(ReplicaPeer replica)
     {

@@ -14,13 +14,13 @@ internal static class ShardMessages
     /// <summary>Compares a vnode with a neighbor's replica of it. The reply is <see cref="SetSyncReply"/>.</summary>
     public sealed record Compare(int Vnode, SetSyncRequest Request);
 
-    /// <summary>Finds the record ids that a vnode is missing. The reply is <see cref="MemoryMissingReply"/>.</summary>
+    /// <summary>Asks which of the given record ids are missing from a vnode. The reply is <see cref="MemoryMissingReply"/>.</summary>
     public sealed record FindMissing(int Vnode, MemoryMissingRequest Request);
 
     /// <summary>Instructs a shard to fetch its missing records from another replica.</summary>
     public sealed record Pull(PeerId Peer);
 
-    /// <summary>Instructs a shard to delete its records, because the vnode's replicas have the same records.</summary>
+    /// <summary>Instructs a shard to delete its records, because the peers that now host the vnode have all of them.</summary>
     /// <param name="Content">The content that the replicas have. The shard deletes nothing if its own content now differs.</param>
     public sealed record Drop(VnodeContent Content);
 
@@ -30,12 +30,12 @@ internal static class ShardMessages
     /// <param name="Bytes">The change in stored bytes, by author.</param>
     public sealed record Changed(int Vnode, VnodeContent Content, IReadOnlyDictionary<string, long> Bytes);
 
-    /// <summary>A verified announcement from another peer.</summary>
+    /// <summary>A message with another peer's verified announcement of the vnodes that it hosts.</summary>
     /// <param name="Replica">The announcing peer and the vnodes that it hosts.</param>
     /// <param name="IsLeaving">Whether the peer has stopped hosting vnodes.</param>
     public sealed record Announced(ReplicaPeer Replica, bool IsLeaving);
 
-    /// <summary>Requests this peer's current announcement. The reply is the serialized envelope.</summary>
+    /// <summary>Requests this peer's current announcement of the vnodes that it hosts. The reply is the serialized envelope.</summary>
     public sealed record GetAnnouncement
     {
         /// <summary>The singleton instance.</summary>

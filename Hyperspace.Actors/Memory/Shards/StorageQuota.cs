@@ -23,7 +23,7 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
     private readonly Dictionary<string, long> _bytesByAuthor = new(StringComparer.Ordinal);
     private long _totalBytes;
 
-    /// <summary>Adds a quota grant for an author and removes expired grants.</summary>
+    /// <summary>Grants an author additional storage, and removes expired grants.</summary>
     public void Add(StorageGrant grant, DateTimeOffset now)
     {
         _grants.RemoveAll(old => old.Until <= now);

@@ -5,7 +5,7 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// Tracks the content of each locally hosted vnode, and selects the vnodes to fetch from other replicas and the vnodes to drop. This type is not thread-safe
+/// Tracks the content of each vnode that this peer hosts. Decides which vnodes to fetch from other replicas and which to delete. This type is not thread-safe
 /// and does no I/O.
 /// </summary>
 /// <param name="self">The id of this peer.</param>
@@ -32,8 +32,8 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
     }
 
     /// <summary>
-    /// Returns the locally hosted vnodes whose content differs on another replica. A vnode that is receiving writes is returned only occasionally, because its
-    /// announcements always differ and most of the missing notes are already in flight.
+    /// Returns the vnodes that this peer hosts and for which another replica announced different content. A vnode that is receiving writes is returned only
+    /// occasionally. Its replicas always differ, and most of the missing notes are already on their way.
     /// </summary>
     public IReadOnlyList<int> GetVnodesToFetch(ReplicaPeer other, PlacementRing ring, DateTimeOffset now) =>
         [
@@ -44,8 +44,8 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
         ];
 
     /// <summary>
-    /// Returns the vnodes that can be dropped, because all their replicas have the same content and this peer has left their preference list. A peer that is
-    /// still in the list retains the vnode, because it would have to fetch the vnode again whenever a replica goes offline.
+    /// Returns the vnodes that this peer can delete. A vnode qualifies if all its replicas have the same content as this peer, and this peer is neither a
+    /// replica nor a fallback. A fallback peer keeps the vnode, because it would otherwise have to fetch it again whenever a replica goes offline.
     /// </summary>
     public IReadOnlyList<(int Vnode, VnodeContent Content)> GetVnodesToDrop(PlacementRing ring, ReplicaTable table) =>
         [
@@ -62,8 +62,8 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
         ];
 
     /// <summary>
-    /// Returns whether a vnode should be synchronized. Temporarily hosted vnodes are included, because they would otherwise retain notes that have since been
-    /// forgotten.
+    /// Returns whether a vnode should be synchronized. Vnodes that this peer hosts only temporarily are also synchronized, because they would otherwise miss
+    /// deletions.
     /// </summary>
     private bool ShouldSync(int vnode, PlacementRing ring) => ring.IsReplica(self, vnode) || Contents.ContainsKey(vnode);
 }

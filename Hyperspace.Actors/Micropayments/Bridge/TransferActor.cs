@@ -12,8 +12,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Bridge;
 
 /// <summary>
-/// Moves channels to other chains. For each transfer, the actor reads the channels' state and either persists the progress or requests the next step. Transfers
-/// resume after a restart.
+/// Moves payment channels to other chains by closing the old channel and opening a new one. For each transfer, the actor reads the state of the channels and
+/// either persists the progress or requests the next step. Transfers resume after a restart.
 /// </summary>
 internal sealed class TransferActor : JournaledActor, IWithTimers
 {

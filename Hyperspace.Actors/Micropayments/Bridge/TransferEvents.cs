@@ -27,7 +27,7 @@ internal static class TransferEvents
     internal sealed record Failed(ChannelId ChannelId, string Reason) : ITransferEvent;
 }
 
-/// <summary>The payments journal serialization (<c>bridge_journal.proto</c>) for channel transfers.</summary>
+/// <summary>Serializes channel transfer events for the payments journal (<c>bridge_journal.proto</c>).</summary>
 internal static class TransferJournal
 {
     /// <summary>The journal format for all transfer events.</summary>

@@ -81,7 +81,8 @@ internal sealed record TransferState
     }
 
     /// <summary>
-    /// Returns the event implied by the current state of the payee's channels, or null if the transfer's current step still has to be requested.
+    /// Checks this peer's channels to the payee to see whether the transfer's current step is done. Returns the event that records the progress, or null if the
+    /// step still has to be requested.
     /// </summary>
     /// <param name="transfer">The transfer to evaluate.</param>
     /// <param name="channels">All channels with the transfer's channel key, including closed channels, with the current channel last.</param>
@@ -120,7 +121,7 @@ internal sealed record TransferState
             : new TransferEvents.Failed(transfer.Begun.ChannelId, "The channel was closed with no remaining deposit to transfer.");
 
     /// <summary>
-    /// Returns the event that fails the transfer after a step was refused, or null if the refusal is transient and the step should be retried.
+    /// Handles a refused step. Returns the event that marks the transfer as failed, or null if the refusal is temporary and the step should be retried.
     /// </summary>
     public static ITransferEvent? Decide(Transfer transfer, Refusal refusal) =>
         refusal.Code switch

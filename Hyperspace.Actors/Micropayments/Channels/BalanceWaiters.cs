@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Tracks metered streams that are paused until the payer sends more vouchers. An instance belongs to a single actor.</summary>
+/// <summary>Tracks streaming calls that are paused until the payer sends more vouchers. An instance belongs to a single actor.</summary>
 /// <param name="timers">The owning actor's timer scheduler.</param>
 internal sealed class BalanceWaiters(ITimerScheduler timers)
 {
@@ -21,7 +21,7 @@ internal sealed class BalanceWaiters(ITimerScheduler timers)
         timers.StartSingleTimer((nameof(BalanceWaiters), id), new WaitTimedOut(id), wait.Timeout);
     }
 
-    /// <summary>Replies to and removes every waiting stream for which <paramref name="getReply"/> returns a reply.</summary>
+    /// <summary>Calls <paramref name="getReply"/> for each waiting stream. If it returns a reply, sends the reply and removes the stream.</summary>
     public void ReplyToReady(Func<MeteringCommands.AwaitBalance, object?> getReply)
     {
         foreach (var (id, (wait, replyTo)) in _waiting.ToList())
@@ -44,7 +44,7 @@ internal sealed class BalanceWaiters(ITimerScheduler timers)
         }
     }
 
-    /// <summary>Forwards all pending waits to the shard region, so that they resume wherever the channel starts next.</summary>
+    /// <summary>Forwards the requests of all waiting streams to the shard region, so that the next instance of the channel actor handles them.</summary>
     public void ForwardTo(IActorRef region)
     {
         foreach (var (wait, replyTo) in _waiting.Values)

@@ -49,7 +49,8 @@ internal static class CallRefunds
         );
 
     /// <summary>
-    /// Verifies and parses a refund record, regardless of its age. Returns null unless the channel's payee signed the record for this payer and request.
+    /// Verifies and parses a refund record, regardless of its age. Returns null if the record was not signed by the channel's payee, or if it is for another
+    /// payer or request.
     /// </summary>
     public static CallRefund? Read(ReadOnlyMemory<byte> record, ChannelKey channelKey, PeerId payer, string requestId)
     {

@@ -11,7 +11,7 @@ internal static class ChannelFaults
     /// <summary>The fault point after the payer has funded the escrow, if the channel uses one, and before the payer contacts the payee.</summary>
     public const string PayerFunded = "payer.funded";
 
-    /// <summary>The fault point after a voucher's outcome is reported and before the payer persists the outcome.</summary>
+    /// <summary>The fault point after the payer learns whether a voucher was accepted and before it persists that outcome.</summary>
     public const string PayerReporting = "payer.reporting";
 
     /// <summary>The fault point after the payee has responded to a top-up and before the payer persists the response.</summary>
@@ -51,10 +51,10 @@ internal static class ChannelFaults
     public static IReadOnlyList<string> All { get; } =
     [PayerFunded, PayerOpenAnswered, PayerReporting, PayerTopUpAnswered, PayerCloseAnswered, PayeeAccepting, PayeeServed, .. PointsAfterEvent.Values];
 
-    /// <summary>Crashes the process if the specified fault point is armed.</summary>
+    /// <summary>Crashes the process if a test has enabled the specified fault point.</summary>
     public static void Hit(string point) => FaultPoints.Hit(point);
 
-    /// <summary>Crashes the process if the fault point for the specified event is armed. Call this method after the event is persisted.</summary>
+    /// <summary>Crashes the process if a test has enabled the fault point for the specified event. Call this method after the event is persisted.</summary>
     public static void HitAfter(object evt)
     {
         if (FaultPoints.IsArmed && PointsAfterEvent.TryGetValue(evt.GetType(), out var point))

@@ -42,8 +42,8 @@ internal static class ChannelIds
     }
 
     /// <summary>
-    /// Creates the salt for a new channel. A channel ID covers only wallet addresses, and several peers can share a wallet. The salt therefore commits to the
-    /// payee's peer ID and the currency, so the payer can recognize the channel even if it is missing from the payer's journal.
+    /// Creates the salt for a new channel. A channel ID identifies the parties only by wallet address, and several peers can share a wallet. The salt therefore
+    /// includes a hash of the payee's peer ID and the currency. This lets the payer recognize the channel even if it is missing from the payer's journal.
     /// </summary>
     /// <param name="key">The payee and currency of the channel.</param>
     /// <param name="random">At least 12 random bytes. Only the first 12 are used.</param>
@@ -57,10 +57,12 @@ internal static class ChannelIds
         ];
     }
 
-    /// <summary>Returns whether the salt of a well-formed channel was created by <see cref="CreateSalt"/> for the specified channel key.</summary>
+    /// <summary>
+    /// Returns whether <see cref="CreateSalt"/> created a channel's salt for the specified payee and currency. The channel's terms must be well-formed.
+    /// </summary>
     public static bool IsSaltForKey(ChannelKey key, ChannelTerms terms) => terms.Salt.Span.SequenceEqual(CreateSalt(key, terms.Salt.Span));
 
-    /// <summary>Returns whether each address in the terms is 20 bytes, the salt is 32 bytes, and the domain is a defined value.</summary>
+    /// <summary>Returns whether each address in the terms is 20 bytes, the salt is 32 bytes, and the EIP-712 domain is a known one.</summary>
     public static bool AreWellFormed(ChannelTerms terms) =>
         terms.Salt.Length == 32
         && Enum.IsDefined((ChannelDomain)terms.Domain)

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The payments journal serialization (<c>channels_journal.proto</c>) for payer channels, payee channels and the channel list.</summary>
+/// <summary>Serializes payer channels, payee channels and the channel list for the payments journal (<c>channels_journal.proto</c>).</summary>
 internal static class ChannelJournal
 {
     /// <summary>The journal format for the events and snapshots of payer channels, payee channels and the channel list.</summary>

@@ -83,7 +83,9 @@ internal sealed partial class ChannelListActor
         return new PeerCredits(credits);
     }
 
-    /// <summary>Returns the amount that this peer owes a payer over credit channels, in micro-units.</summary>
+    /// <summary>
+    /// Returns the amount that this peer owes one of its payers, in micro-units. The debt comes from channels on which this peer pays that payer on credit.
+    /// </summary>
     private async Task<ulong> GetAmountOwedAsync(ChannelListState state, string payer, Currency currency)
     {
         var key = new ChannelKey(payer, currency);
@@ -95,6 +97,6 @@ internal sealed partial class ChannelListActor
             : 0;
     }
 
-    /// <summary>A pending channel admission, together with the amount that this peer owes the channel's payer.</summary>
+    /// <summary>A message with the amount that this peer owes a payer, together with the pending request to accept that payer's channel.</summary>
     private sealed record AmountOwedLoaded(ChannelListCommands.AdmitPayee Admit, ulong Micro);
 }

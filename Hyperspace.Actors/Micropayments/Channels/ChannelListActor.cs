@@ -11,8 +11,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// Tracks all of this peer's payment channels. The actor is the only entity in its shard region. It takes no snapshots, because each channel is an entry in its
-/// journal and <see cref="ChannelLimits.MaxChannels"/> bounds the journal's size.
+/// Tracks all of this peer's payment channels. The actor is the only entity in its shard region. It needs no snapshots, because its journal grows with the
+/// number of channels, which is limited to <see cref="ChannelLimits.MaxChannels"/>.
 /// </summary>
 internal sealed partial class ChannelListActor : JournaledActor
 {
@@ -101,7 +101,7 @@ internal sealed partial class ChannelListActor : JournaledActor
     }
 
     /// <summary>
-    /// Queries channels in batches and returns their views. A channel that was listed but never opened replies with a refusal and is skipped.
+    /// Queries the channel actors in batches and returns their current state. Channels that are in the list but were never opened are skipped.
     /// </summary>
     private static async Task<IReadOnlyList<TView>> QueryAllAsync<TView>(IActorRef region, IEnumerable<object> queries)
         where TView : class

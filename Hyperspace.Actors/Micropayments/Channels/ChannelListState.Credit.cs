@@ -13,14 +13,17 @@ internal sealed partial record ChannelListState
 
     private ImmutableDictionary<(string Peer, Currency Currency), ulong> Limits { get; init; } = ImmutableDictionary<(string, Currency), ulong>.Empty;
 
-    /// <summary>The net amount that each counterparty has paid outside channels: payments received from it minus payments made to it.</summary>
+    /// <summary>
+    /// The net amount that each counterparty has paid this peer by means other than channels. Payments made to the counterparty are subtracted.
+    /// </summary>
     private ImmutableDictionary<(string Peer, Currency Currency), long> Settled { get; init; } = ImmutableDictionary<(string, Currency), long>.Empty;
 
     private ImmutableDictionary<(string Peer, string Reference), ChannelListEvents.ExternalPaymentRecorded> References { get; init; } =
         ImmutableDictionary<(string, string), ChannelListEvents.ExternalPaymentRecorded>.Empty;
 
     /// <summary>
-    /// Returns a payer's credit, counting the full deposits of its open channels as owed. The remaining credit is available for new deposits.
+    /// Returns a payer's credit limit and net debt. The full deposits of the payer's open channels count as debt. The remaining credit is available for new
+    /// deposits.
     /// </summary>
     /// <param name="payer">The payer's peer ID.</param>
     /// <param name="currency">The currency of the credit.</param>
@@ -63,7 +66,8 @@ internal sealed partial record ChannelListState
             : new ChannelListEvents.CreditLimitSet(set.Counterparty, set.Currency, set.Limit?.MicroUnits);
 
     /// <summary>
-    /// Validates a payment made outside channels and returns the event to persist or a refusal. Both are null if the payment was already recorded.
+    /// Validates a payment that was made by means other than a channel. Returns the event to persist or a refusal. Both are null if the payment was already
+    /// recorded.
     /// </summary>
     public (ChannelListEvents.ExternalPaymentRecorded? Event, Refusal? Refusal) Decide(CreditCommands.RecordPayment record)
     {

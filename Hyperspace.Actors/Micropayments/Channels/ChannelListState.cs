@@ -12,7 +12,7 @@ internal static class ChannelListEvents
     public sealed record PayerListed(ChannelKey ChannelKey);
 
     /// <summary>
-    /// An incoming channel was admitted, and its deposit was reserved from the payer's credit. The amount is zero if an escrow holds the deposit.
+    /// An incoming channel was accepted, and its deposit was reserved against the payer's credit limit. Nothing is reserved if an escrow holds the deposit.
     /// </summary>
     public sealed record PayeeAdmitted(ChannelId ChannelId, string PayerPeerId, Amount Deposit);
 
@@ -38,7 +38,9 @@ internal sealed partial record ChannelListState
 {
     public ImmutableHashSet<ChannelKey> PayerKeys { get; init; } = [];
 
-    /// <summary>The credit that each incoming channel uses. A closed channel uses only the amount still owed.</summary>
+    /// <summary>
+    /// The incoming channels, each with the amount that it counts against its payer's credit limit. For a closed channel, only the amount still owed counts.
+    /// </summary>
     private ImmutableDictionary<ChannelId, (string Payer, Amount Credit, bool IsOpen)> Payees { get; init; } =
         ImmutableDictionary<ChannelId, (string, Amount, bool)>.Empty;
 
@@ -62,8 +64,8 @@ internal sealed partial record ChannelListState
         };
 
     /// <summary>
-    /// Decides whether to admit an incoming channel, or to increase the deposit of an admitted channel. A payer's total deposits on credit cannot exceed its
-    /// credit limit. Returns the event to persist, a refusal, or neither if nothing changes.
+    /// Decides whether to accept an incoming channel, or a higher deposit for an existing one. A payer's deposits that are not held in an escrow cannot exceed
+    /// its credit limit in total. Returns the event to persist or a refusal. Both are null if nothing changes.
     /// </summary>
     /// <param name="admit">The channel to admit.</param>
     /// <param name="defaultLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>

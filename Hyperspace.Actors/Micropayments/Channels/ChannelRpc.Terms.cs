@@ -42,8 +42,8 @@ internal sealed partial class ChannelRpc
     }
 
     /// <summary>
-    /// Adds the request statuses and channels that may be missing from the payer's journal. Requests are resolved first, so that the reported channel balances
-    /// include their cost.
+    /// Adds information to the reply that may be missing from the payer's journal: the status of its requests, and its channels. The requests are handled
+    /// first, so that the reported channel balances include their cost.
     /// </summary>
     private async Task AddChannelsAsync(
         ChannelTermsReply reply,

@@ -120,7 +120,8 @@ internal sealed partial class ChannelRpc(
     }
 
     /// <summary>
-    /// Refunds a paid call that was lost when this peer's process stopped. A payer queries a call only if it has no result, so the call is treated as failed.
+    /// Refunds a paid call that was interrupted when this peer's process stopped. The call is treated as failed, because a payer asks about a call only if it
+    /// received no result.
     /// </summary>
     private async Task<ChannelStanding> RefundLostCallAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
     {

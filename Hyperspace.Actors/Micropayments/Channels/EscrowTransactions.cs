@@ -13,8 +13,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// Submits a channel's escrow transactions. Each transaction is an intent whose ID and call data are derived from the channel, so a retry after a crash is
-/// idempotent.
+/// Submits a channel's escrow transactions. The ID and call data of each transaction are derived from the channel, so retrying after a crash does not send a
+/// second transaction.
 /// </summary>
 internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChains? chains, IWallet wallet)
 {
@@ -64,8 +64,8 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
     }
 
     /// <summary>
-    /// Closes the channel in the escrow, which pays the final voucher to the payee and refunds the rest. Returns null when the transaction is final, or a
-    /// refusal otherwise.
+    /// Closes the channel in the escrow. The escrow pays the amount of the final voucher to the payee and refunds the rest to the payer. Returns null when the
+    /// transaction is final, or a refusal otherwise.
     /// </summary>
     /// <param name="channelId">The 32-byte channel ID.</param>
     /// <param name="terms">The channel's terms.</param>
@@ -76,8 +76,8 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
         RunAsync($"close-{ChannelIds.ToId(channelId)}{(attempt > 1 ? $"-{attempt}" : "")}", terms, EscrowCalls.Close(channelId, finalMicro, signature.Span));
 
     /// <summary>
-    /// Reads a channel with well-formed terms from the escrow. The channel is null if it does not exist or if this peer is not configured for its escrow.
-    /// Returns a refusal if the chain cannot be queried.
+    /// Reads a channel from the escrow. The channel's terms must be well-formed. The result is null if the channel does not exist or uses an escrow that this
+    /// peer is not configured for. Returns a refusal if the chain cannot be queried.
     /// </summary>
     public async Task<(EscrowChannel? Held, Refusal? Refusal)> ReadAsync(ChannelTerms terms, CancellationToken deadline)
     {

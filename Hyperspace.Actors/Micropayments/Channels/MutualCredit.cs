@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// Builds the payment terms that this peer accepts. A channel without an escrow deposit is a credit channel, bounded by the credit limit. If a chain is
-/// configured, the terms refer to that chain, so that amounts paid on credit can be settled there.
+/// Builds the payment terms that this peer accepts. A payer can either deposit funds in an escrow or pay on credit, up to its credit limit. If a chain is
+/// configured, the terms name that chain, so that debts can be settled there.
 /// </summary>
 internal static class MutualCredit
 {
@@ -18,7 +18,8 @@ internal static class MutualCredit
     private static readonly ByteString Escrow = ByteString.CopyFrom(SHA256.HashData("hyperspace mutual credit"u8)[..20]);
 
     /// <summary>
-    /// Returns this peer's preferred payment terms: those of the first chain that has an escrow, or off-chain credit terms if there is no such chain.
+    /// Returns this peer's preferred payment terms. These use the first chain that has an escrow. If there is no such chain, the terms are for paying on
+    /// credit, off chain.
     /// </summary>
     public static PaymentTerms GetTerms(PeerIdentity identity, PeerOptions options) => GetAllTerms(identity, options)[0];
 

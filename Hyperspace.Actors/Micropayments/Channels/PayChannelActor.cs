@@ -8,8 +8,8 @@ using Hyperspace.Actors.Persistence.Journal;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The base class of <see cref="PayerChannelActor"/> and <see cref="PayeeChannelActor"/>, with one actor per channel and side. The actor uses group commit: it
-/// keeps handling commands during a journal write and batches their events into the next write. A reply is sent only after the events that it depends on are
+/// The base class of <see cref="PayerChannelActor"/> and <see cref="PayeeChannelActor"/>. Each actor manages one side of one channel. The actor keeps handling
+/// commands during a journal write, and batches their events into the next write (group commit). A reply is sent only after the events that it depends on are
 /// persisted.
 /// </summary>
 /// <typeparam name="TState">The type of the channel's immutable state.</typeparam>
@@ -121,7 +121,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
         Write();
     }
 
-    /// <summary>Commits an event, if there is one, and sends the reply to the sender after it is persisted.</summary>
+    /// <summary>Persists an event, if there is one, and then sends the reply to the sender.</summary>
     protected void CommitAndReply(object? evt, object reply)
     {
         var sender = Sender;

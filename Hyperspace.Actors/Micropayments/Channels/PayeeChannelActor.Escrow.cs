@@ -135,7 +135,10 @@ internal sealed partial class PayeeChannelActor
             ? State.Decide(open, _payee.GetMatchingTerms(open.Terms), escrow)
             : State.Decide((PayeeChannelCommands.OpenOnChain)command, FindTerms((PayeeChannelCommands.OpenOnChain)command)!, escrow);
 
-    /// <summary>Requests credit from the channel list, which tracks all of the payer's channels, and then executes the command.</summary>
+    /// <summary>
+    /// Asks the channel list to reserve part of the payer's credit, and then executes the command. The channel list decides because it tracks all of the
+    /// payer's channels.
+    /// </summary>
     private void Admit(object command, PayerId payer, ulong creditMicro, EscrowChannel? escrow)
     {
         var currency = Currency.Parse(
@@ -173,7 +176,7 @@ internal sealed partial class PayeeChannelActor
     private static bool IsEscrow(ChainOptions chain, ReadOnlySpan<byte> escrow) =>
         (chain.Escrow is { } native && native.Span.SequenceEqual(escrow)) || (chain.LegacyEscrow is { } legacy && legacy.Span.SequenceEqual(escrow));
 
-    /// <summary>Submits the final voucher to the escrow for payout. A repeated call uses the same intent.</summary>
+    /// <summary>Submits the final voucher to the escrow for payout. Calling this method again does not send a second transaction.</summary>
     private void CloseInEscrow()
     {
         if (State is { Phase: ChannelPhase.Closing, OnChain: true, CloseError: null, Terms: { } terms } && !_isClosing)
@@ -217,7 +220,7 @@ internal sealed partial class PayeeChannelActor
 
     private sealed record RetryClose : INotInfluenceReceiveTimeout;
 
-    /// <summary>The channel's state in the escrow, together with the command that requested it.</summary>
+    /// <summary>A message with the channel's state as read from the escrow, together with the command that is waiting for it.</summary>
     private sealed record EscrowRead(object Command, EscrowChannel? Escrow);
 
     /// <summary>A message indicating that the channel list has approved the command.</summary>

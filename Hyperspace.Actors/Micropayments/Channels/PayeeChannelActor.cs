@@ -11,22 +11,22 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The peer-wide dependencies of payee channel actors.</summary>
+/// <summary>The dependencies that all payee channel actors of a peer share.</summary>
 /// <param name="Self">This peer's ID, which is also authorized to close a channel.</param>
 /// <param name="Terms">The payment terms that this peer accepts, in order of preference.</param>
 /// <param name="Chains">The configured chains, or null if there are none.</param>
 /// <param name="Escrow">The service that closes channels on chain.</param>
 internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IChains? Chains, EscrowTransactions Escrow)
 {
-    /// <summary>Returns this peer's terms for a channel's token, escrow and chain, or the preferred terms if none match.</summary>
+    /// <summary>Returns this peer's payment terms that match a channel's token, escrow and chain. Returns the preferred terms if none match.</summary>
     public PaymentTerms GetMatchingTerms(ChannelTerms terms) =>
         Terms.FirstOrDefault(offered => offered.Token.Equals(terms.Token) && offered.Escrow.Equals(terms.Escrow) && offered.ChainId == terms.ChainId)
         ?? Terms[0];
 }
 
 /// <summary>
-/// Manages one incoming payment channel. The actor persists the decisions of <see cref="PayeeChannelState"/> before replying. It also reads the channel from
-/// the escrow and closes it there.
+/// Manages one incoming payment channel. The actor persists the decisions of <see cref="PayeeChannelState"/> before replying. For an on-chain channel, it also
+/// reads the escrow's state and submits the closing transaction.
 /// </summary>
 internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelState>
 {
@@ -160,7 +160,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     private Amount ToAmount(ulong micro) => new(micro, Currency.Parse(State.Terms!.Currency));
 
-    /// <summary>Releases the channel's credit. The amount owed on credit remains a debt.</summary>
+    /// <summary>Releases the part of the payer's credit that was reserved for this channel. The amount that the payer spent on credit remains a debt.</summary>
     private void ReleaseCredit() =>
         _registry
             .Get<ActorKeys.Channels>()

@@ -57,15 +57,15 @@ internal static class PayeeChannelEvents
     /// <summary>A paid request was served.</summary>
     public sealed record Delivered(string RequestId) : CallEnded;
 
-    /// <summary>A request was reported to the payer as unpaid and can no longer be paid.</summary>
+    /// <summary>A request was reported to the payer as unpaid. Any later payment for the request is rejected.</summary>
     public sealed record Voided(string RequestId);
 
-    /// <summary>The deposit of a credit channel was increased to the specified amount.</summary>
+    /// <summary>The deposit of a channel that is paid on credit was increased to the specified amount.</summary>
     public sealed record ToppedUp(ulong DepositMicro);
 
     /// <summary>
-    /// The channel's state was read from the escrow: the deposit, the settled amount, and the time of the payer's close request in Unix seconds (0 if there is
-    /// none).
+    /// The channel's state was read from the escrow. The state consists of the deposit, the settled amount, and the time at which the payer asked to close the
+    /// channel. The time is in Unix seconds, or 0 if the payer has not asked.
     /// </summary>
     public sealed record EscrowObserved(ulong DepositMicro, ulong SettledMicro, ulong CloseRequestedAt);
 
@@ -74,7 +74,7 @@ internal static class PayeeChannelEvents
     /// <param name="Signature">The signature of the final voucher, or empty if there is nothing to claim.</param>
     public sealed record ClosingBegun(ulong FinalMicro, ByteString Signature);
 
-    /// <summary>The escrow rejected the close transaction. The next close request retries it.</summary>
+    /// <summary>The escrow rejected the transaction that closes the channel. The transaction is retried on the next close request.</summary>
     public sealed record ClosingFailed(string Reason);
 
     /// <summary>The channel was settled, and the rest of the deposit was refunded.</summary>
@@ -93,13 +93,15 @@ internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, boo
     /// <summary>Whether the payment was for a single tool call.</summary>
     public bool ForRun { get; init; }
 
-    /// <summary>Whether the request is a metered stream whose cost can still increase.</summary>
+    /// <summary>Whether the request is a stream that is charged as it runs, and whose cost can still increase.</summary>
     public bool IsMetering { get; init; }
 
     /// <summary>The signed refund record, or null if the request was not refunded.</summary>
     public ByteString? Refund { get; init; }
 
-    /// <summary>Whether the request was voided. A paid request always has a nonzero cumulative amount.</summary>
+    /// <summary>
+    /// Whether the request was voided, which means that it was not paid and can never be paid. Only voided requests have a cumulative amount of zero.
+    /// </summary>
     public bool IsVoided => CumulativeMicro == 0;
 }
 

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The payments journal serialization for the payee's side of a channel.</summary>
+/// <summary>Serializes the payee's side of a channel for the payments journal.</summary>
 internal static class PayeeChannelJournal
 {
     /// <summary>Registers the mappings for payee channel events and snapshots.</summary>

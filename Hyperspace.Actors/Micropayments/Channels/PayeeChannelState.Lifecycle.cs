@@ -83,8 +83,8 @@ internal sealed partial record PayeeChannelState
     }
 
     /// <summary>
-    /// Decides whether to increase the deposit of a credit channel. The caller must reserve the credit first. An on-chain deposit is updated by
-    /// <see cref="Observe"/> instead.
+    /// Decides whether to increase the deposit of a channel that is paid on credit. The caller must reserve the credit first. Deposits in an escrow are updated
+    /// by <see cref="Observe"/> instead.
     /// </summary>
     public PayeeDecision Decide(PayeeChannelCommands.TopUp topUp)
     {
@@ -217,7 +217,10 @@ internal sealed partial record PayeeChannelState
         return new PayeeDecision(evt, Apply(evt).ToView());
     }
 
-    /// <summary>The minimum amount of a final voucher: the greater of the amount spent and the amount that the escrow has already paid out.</summary>
+    /// <summary>
+    /// The minimum amount of the voucher that closes the channel. This is the amount spent or the amount that the escrow has already paid out, whichever is
+    /// greater.
+    /// </summary>
     public ulong MinFinalMicro => Math.Max(SpentMicro, SettledMicro);
 
     private static ulong GetDeposit(EscrowChannel? escrow) => escrow is null ? 0 : (ulong)UInt128.Min(escrow.Deposit, Amount.MaxMicroUnits);

@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Streams that are paid for as they are delivered.</content>
 internal sealed partial record PayeeChannelState
 {
-    /// <summary>The amount of accepted vouchers that has not been spent.</summary>
+    /// <summary>The amount that the payer has paid with vouchers but has not spent yet.</summary>
     public Amount Balance => ToAmount(AcceptedMicro - SpentMicro);
 
     public PayeeDecision Decide(MeteringCommands.Meter meter)

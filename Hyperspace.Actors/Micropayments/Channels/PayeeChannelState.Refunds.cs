@@ -40,6 +40,6 @@ internal sealed partial record PayeeChannelState
             );
     }
 
-    /// <summary>Returns whether the payer's spending on served calls covers all of its refunds, including the specified refund.</summary>
+    /// <summary>Returns whether the payer's total refunds, including the specified refund, are no more than its total spending on served calls.</summary>
     public bool IsRefundCovered(PayeeChannelCommands.Refund refund) => CallRefundsMicro + refund.Amount.MicroUnits <= ServedMicro;
 }

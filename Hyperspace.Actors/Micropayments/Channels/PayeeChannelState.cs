@@ -7,8 +7,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The payee's state of one channel. The accepted amount is the highest voucher, the spent amount is the part used for requests, and the difference is the
-/// payer's balance. A request is paid at most once, and a rejected voucher changes nothing. This type is immutable and does no I/O.
+/// The payee's state of one channel. The payer's balance is the amount of the highest accepted voucher minus the amount spent on requests. A request is paid at
+/// most once, and a rejected voucher changes nothing. This type is immutable and does no I/O.
 /// </summary>
 /// <param name="ChannelId">The channel ID.</param>
 /// <param name="VerifierFactory">A custom voucher verifier, or null to verify signatures.</param>
@@ -35,7 +35,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
         }
     }
 
-    /// <summary>The deposit, which is the maximum cumulative amount of a voucher.</summary>
+    /// <summary>The channel's deposit. The cumulative amount of a voucher cannot exceed it.</summary>
     public ulong DepositMicro { get; init; }
 
     /// <summary>Whether an escrow holds the deposit.</summary>
@@ -52,10 +52,10 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
 
     public int VoidedSinceVoucher { get; init; }
 
-    /// <summary>The amount that the escrow had paid out when last read, or the final settled amount after the channel is closed.</summary>
+    /// <summary>The amount that the escrow had paid out when it was last read. After the channel is closed, this is the final settled amount.</summary>
     public ulong SettledMicro { get; init; }
 
-    /// <summary>The time at which the payer requested a close in the escrow, in Unix seconds, or 0 if there is no such request.</summary>
+    /// <summary>The time at which the payer asked the escrow to close the channel, in Unix seconds, or 0 if it has not asked.</summary>
     public ulong CloseRequestedAt { get; init; }
 
     public ChannelPhase Phase { get; init; }
@@ -65,7 +65,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
 
     public ByteString FinalSignature { get; init; } = ByteString.Empty;
 
-    /// <summary>The number of close attempts. Each on-chain attempt is a separate intent.</summary>
+    /// <summary>The number of attempts to close the channel. Each on-chain attempt uses a separate transaction.</summary>
     public int ClosingAttempts { get; init; }
 
     /// <summary>The reason that the close transaction failed, or null if it has not failed.</summary>

@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
 {
     /// <summary>
-    /// Requests the payee's payment terms for a chain, or its preferred terms if the chain ID is 0. If a channels query is specified, the reply also includes
-    /// this peer's channels.
+    /// Requests the payee's payment terms for a chain, or its preferred terms if the chain ID is 0. The request can also ask the payee to list its channels
+    /// with this peer.
     /// </summary>
     public Task<(ChannelTermsReply? Reply, string? Failure)> GetTermsAsync(
         string payeePeerId,
@@ -48,7 +48,7 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
             OpenChannelReply.Parser
         );
 
-    /// <summary>Queries whether a request was paid. The payee voids an unpaid request, so that it cannot be paid later.</summary>
+    /// <summary>Asks the payee whether a request was paid. If it was not, the payee also rejects any later payment for that request.</summary>
     public Task<(ChannelStanding? Reply, string? Failure)> GetStatusAsync(string payeePeerId, byte[] channelId, string requestId) =>
         CallAsync(
             payeePeerId,

@@ -145,7 +145,7 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>Sends the final voucher if the channel is closing and no vouchers are in flight.</summary>
+    /// <summary>Sends the final voucher if the channel is closing and the outcome of every earlier voucher is known.</summary>
     private void CloseWhenDrained()
     {
         if (State is { IsClosing: true, Terms: { } terms, InFlight.IsEmpty: true } && _isReconciled && !_isCallingClose)
@@ -157,7 +157,7 @@ internal sealed partial class PayerChannelActor
     }
 
     /// <summary>
-    /// Closes a channel that a newer channel has replaced. A replaced channel has no vouchers in flight, and only its final voucher remains to be signed.
+    /// Closes a channel that has been replaced by a newer one. Such a channel has no pending vouchers, so only its final voucher has to be signed.
     /// </summary>
     private void CloseReplaced(EarlierChannel replaced, IActorRef replyTo) =>
         CallCloseAsync(State.Payee, replaced)
@@ -199,8 +199,8 @@ internal sealed partial class PayerChannelActor
     }
 
     /// <summary>
-    /// Sends the final voucher to the payee. If the payee reports more spending (within the signed amount) or more refunds than the payer recorded, retries
-    /// once with the corrected amount.
+    /// Sends the final voucher to the payee. If the payee reports more spending or more refunds than the payer recorded, retries once with the corrected
+    /// amount. Higher spending is accepted only if the payer has already signed a voucher for that much.
     /// </summary>
     private async Task<CloseReplied> CallCloseAsync(string payee, EarlierChannel channel)
     {

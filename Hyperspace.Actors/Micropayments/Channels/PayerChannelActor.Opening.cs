@@ -33,7 +33,7 @@ internal sealed partial class PayerChannelActor
         Command<RetryOpening>(_ => ResumeOpening());
     }
 
-    /// <summary>Resumes an interrupted open of a funded channel, because its deposit may already be in the escrow.</summary>
+    /// <summary>Resumes opening an escrow-funded channel after an interruption, because the deposit may already be in the escrow.</summary>
     private void ResumeOpening()
     {
         if (State is { Terms: not null, IsOpen: false, Funded: true } && !_isOpening)
@@ -76,7 +76,7 @@ internal sealed partial class PayerChannelActor
         return null;
     }
 
-    /// <summary>Completes a top-up that was started for queued payments, with either the channel's view or a refusal.</summary>
+    /// <summary>Finishes an automatic top-up that was started for queued payments. The result is either the channel's updated state or a refusal.</summary>
     private void CompleteAutoTopUp(object outcome)
     {
         if (_isAutoTopUp)
@@ -216,12 +216,12 @@ internal sealed partial class PayerChannelActor
 
     private static string Truncate(string text) => Truncation.ToLength(text, 500);
 
-    /// <summary>The result of one step of opening the channel, which the actor sends to itself.</summary>
+    /// <summary>A message that the actor sends to itself with the result of one step of opening the channel.</summary>
     private interface IOpeningResult;
 
     private sealed record TermsReceived(PayerChannelCommands.Open Open, PaymentTerms Terms, IdentityBinding Binding, PeerCredit? Credit) : IOpeningResult;
 
-    /// <summary>The payee's response to a credit query. The credit is null if the payee does not report it.</summary>
+    /// <summary>A message with the payee's answer about how much credit this peer has. The credit is null if the payee does not report it.</summary>
     private sealed record CreditReceived(PeerCredit? Credit) : IOpeningResult;
 
     private sealed record Opened : IOpeningResult;

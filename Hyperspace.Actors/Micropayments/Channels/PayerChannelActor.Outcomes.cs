@@ -10,7 +10,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Resolves the outcomes of signed vouchers, from the caller's report or by querying the payee.</summary>
+/// <summary>Determines whether each signed voucher was accepted, either from the caller's report or by asking the payee.</summary>
 internal sealed partial class PayerChannelActor
 {
     private void ReportOutcome(PayerChannelCommands.ReportOutcome report)
@@ -52,7 +52,7 @@ internal sealed partial class PayerChannelActor
     }
 
     /// <summary>
-    /// Replies with the outcome of a request, either immediately or after the payee reports it. A payment for the request that is still queued is canceled.
+    /// Replies with whether a request was paid, asking the payee first if necessary. If the request's payment is still queued, the payment is canceled.
     /// </summary>
     private void ReplyWithOutcome(string requestId, SessionId? sessionId = null, bool includeRefunds = false)
     {
@@ -87,7 +87,9 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>Starts polling the payee for a call's refund. The session also polls, but only while it is in memory.</summary>
+    /// <summary>
+    /// Starts polling the payee to learn whether a call was refunded. The session that paid also polls, but it stops when it is unloaded from memory.
+    /// </summary>
     private void AwaitRefund(string requestId, SessionId? sessionId)
     {
         if (State.DecideAwaitRefund(requestId, sessionId) is { } awaited)
@@ -145,7 +147,9 @@ internal sealed partial class PayerChannelActor
             ? new(requestId, standing, sessionId, standing.CallRefundsMicro)
             : new(requestId, null, sessionId);
 
-    /// <summary>Handles the payee's status for a request. A request that the payee reports as unpaid stays unpaid, because the payee has voided it.</summary>
+    /// <summary>
+    /// Handles the payee's report on whether a request was paid. A report of "unpaid" is final, because the payee rejects any later payment for that request.
+    /// </summary>
     private void OnStatus(RequestStatus status)
     {
         var sessionId = status.SessionId
@@ -254,7 +258,10 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>Notifies the paying session of a refund if no caller is waiting for it, so that the session does not have to wait for its next poll.</summary>
+    /// <summary>
+    /// Notifies the session that paid for a call of its refund, unless a caller is already waiting for the refund. The session then does not have to wait for
+    /// its next poll.
+    /// </summary>
     private void NotifySession(PayerChannelEvents.Refunded refunded)
     {
         if (refunded.SessionId is { } sessionId && !_outcomeWaiters.ContainsKey(refunded.RequestId) && _registry.TryGet<ActorKeys.Sessions>(out var sessions))
@@ -323,7 +330,7 @@ internal sealed partial class PayerChannelActor
 
     private PaymentStatus UnknownStatus(string requestId) => new(requestId, PaymentOutcome.Unknown, ToAmount(0));
 
-    /// <summary>The payee's status for a request, and the total that the payee has refunded on the request's channel.</summary>
+    /// <summary>A message with the payee's report on a request, and the total that the payee has refunded on that request's channel.</summary>
     // Polling a permanently unreachable payee must not prevent passivation.
     private sealed record RequestStatus(string RequestId, ChannelStanding? PayeeStanding, SessionId? SessionId, ulong? RefundsMicro = null)
         : INotInfluenceReceiveTimeout;

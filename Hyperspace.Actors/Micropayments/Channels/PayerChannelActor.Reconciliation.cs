@@ -22,7 +22,8 @@ internal sealed partial class PayerChannelActor
     private bool IsReconciliationDue => !_isReconciled && _waiting.Count + _postponed.Count + _pendingQueries.Count > 0;
 
     /// <summary>
-    /// Wraps a command handler so that it runs only after reconciliation with the payee. The command is rejected if the payee is unreachable.
+    /// Wraps a command handler so that it runs only after the payer has reconciled its records with the payee's. The command is rejected if the payee is
+    /// unreachable.
     /// </summary>
     private Action<TCommand> AfterReconciliation<TCommand>(Action<TCommand> handle)
         where TCommand : IPayerChannelMessage =>
@@ -45,7 +46,9 @@ internal sealed partial class PayerChannelActor
             }
         };
 
-    /// <summary>Starts reconciliation with the payee. If another request to the payee is in progress, reconciliation starts after that request.</summary>
+    /// <summary>
+    /// Starts comparing the payer's records with the payee's. If another request to the payee is in progress, the comparison starts after that request.
+    /// </summary>
     private void Reconcile()
     {
         if (!_isOpening)
@@ -193,7 +196,7 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>Starts tracking calls that may have been refunded and have not been queried yet. Returns whether any such calls were found.</summary>
+    /// <summary>Starts polling for refunds that the payer may have missed while it was stopped. Returns whether any calls were added to the polling.</summary>
     private bool TrackMissedRefunds(ChannelTermsReply reply)
     {
         if (_hasSeenRefunds || reply.Channels.FirstOrDefault(channel => State.IsCurrentChannel(channel.Standing))?.Standing is not { } standing)
@@ -219,6 +222,8 @@ internal sealed partial class PayerChannelActor
         return queries;
     }
 
-    /// <summary>The payee's response to a reconciliation query. The reply is null if the query failed.</summary>
+    /// <summary>
+    /// A message with the payee's list of channels, which the payer requested to reconcile its records. The reply is null if the request failed.
+    /// </summary>
     private sealed record ChannelsReported(ChannelsQuery Query, ChannelTermsReply? Reply, string? Failure) : INotInfluenceReceiveTimeout;
 }

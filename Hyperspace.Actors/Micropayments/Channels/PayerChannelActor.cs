@@ -10,9 +10,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// Manages one outgoing payment channel. The actor opens the channel with the payee, queues payments behind in-flight vouchers, and persists each decision of
-/// <see cref="PayerChannelState"/> before signing and replying. It queries the payee for a voucher's outcome after a restart, on
-/// <see cref="PaymentOutcome.Unknown"/>, or when no outcome is reported in time.
+/// Manages one outgoing payment channel. The actor opens the channel with the payee, and queues payments while too many vouchers are unconfirmed. Each decision
+/// of <see cref="PayerChannelState"/> is persisted before the actor signs or replies. The actor asks the payee about a voucher after a restart, when the
+/// outcome is <see cref="PaymentOutcome.Unknown"/>, or when no outcome is reported in time.
 /// </summary>
 internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelState>
 {

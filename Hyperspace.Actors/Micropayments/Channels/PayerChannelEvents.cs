@@ -21,7 +21,7 @@ internal static class PayerChannelEvents
     /// <summary>The proposed channel was abandoned because it could not be opened. No voucher was signed.</summary>
     public sealed record Withdrawn;
 
-    /// <summary>A voucher was issued. From this point the voucher can be sent, so it is a liability of this peer.</summary>
+    /// <summary>A voucher was issued. From now on the voucher may reach the payee, so this peer must assume that it owes the amount.</summary>
     /// <param name="RequestId">The ID of the request that the voucher pays for.</param>
     /// <param name="PriceMicro">The price of the request.</param>
     /// <param name="CumulativeMicro">The voucher's cumulative amount: the amount already paid, plus all in-flight payments, plus this price.</param>
@@ -29,13 +29,13 @@ internal static class PayerChannelEvents
     /// <param name="Memo">The purpose of the payment, if specified.</param>
     public sealed record VoucherIssued(string RequestId, ulong PriceMicro, ulong CumulativeMicro, SessionId? SessionId = null, string? Memo = null);
 
-    /// <summary>The amount of an in-flight stream payment was increased. From this point the higher voucher can be sent.</summary>
+    /// <summary>The payment for a running stream was increased. From now on the higher voucher can be sent.</summary>
     /// <param name="RequestId">The stream's request ID.</param>
     /// <param name="ByMicro">The amount of the increase.</param>
     /// <param name="CumulativeMicro">The new voucher's cumulative amount.</param>
     public sealed record VoucherRaised(string RequestId, ulong ByMicro, ulong CumulativeMicro);
 
-    /// <summary>The outcome of an in-flight voucher was determined.</summary>
+    /// <summary>The payer learned whether a pending voucher was accepted.</summary>
     /// <param name="RequestId">The ID of the request that the voucher pays for.</param>
     /// <param name="Accepted">Whether the payee accepted the voucher.</param>
     /// <param name="HeldMicro">
@@ -53,16 +53,16 @@ internal static class PayerChannelEvents
     public sealed record Refunded(string RequestId, ulong AmountMicro, ByteString Record, SessionId? SessionId = null, ChannelId? EarlierChannelId = null);
 
     /// <summary>
-    /// A paid call failed or its result was lost. The payer polls the payee, including after a restart, until the payee grants or denies a refund.
+    /// A paid call failed or its result was lost. The payer polls the payee until the payee grants or denies a refund. Polling continues after a restart.
     /// </summary>
     /// <param name="RequestId">The request ID of the call.</param>
     /// <param name="SessionId">The session that paid for the call, if any.</param>
     public sealed record RefundAwaited(string RequestId, SessionId? SessionId = null);
 
-    /// <summary>The payee did not refund a call for which <see cref="RefundAwaited"/> was persisted.</summary>
+    /// <summary>The payee denied a refund that the payer was waiting for (see <see cref="RefundAwaited"/>).</summary>
     public sealed record RefundDenied(string RequestId);
 
-    /// <summary>A top-up to the specified deposit was started, both in the escrow and with the payee.</summary>
+    /// <summary>The payer started to increase the deposit to the specified amount, with the payee and, if the channel uses one, in the escrow.</summary>
     public sealed record TopUpBegun(ulong DepositMicro);
 
     /// <summary>A top-up ended with the specified deposit. The deposit is unchanged if the payee refused the top-up.</summary>
@@ -77,11 +77,11 @@ internal static class PayerChannelEvents
     /// <summary>The channel was closed. The payee received the settled amount, and the rest of the deposit was refunded.</summary>
     public sealed record Closed(ulong SettledMicro, ulong RefundedMicro);
 
-    /// <summary>A replaced channel was closed. See <see cref="Closed"/>.</summary>
+    /// <summary>An earlier channel, which a newer one had replaced, was closed. See <see cref="Closed"/>.</summary>
     public sealed record EarlierClosed(ChannelId ChannelId, ulong SettledMicro, ulong RefundedMicro);
 }
 
-/// <summary>The payer's record of a request whose payment has been resolved.</summary>
+/// <summary>The payer's record of a request whose payment is known to have been accepted or rejected.</summary>
 /// <param name="PriceMicro">The price of the request, in micro-units.</param>
 /// <param name="CumulativeMicro">The cumulative amount of the request's voucher, in micro-units.</param>
 /// <param name="Accepted">Whether the payee accepted the voucher.</param>
@@ -96,7 +96,7 @@ internal sealed record PayerRequest(ulong PriceMicro, ulong CumulativeMicro, boo
     public ulong CostMicro => PriceMicro - UnchargedMicro - RefundedMicro;
 }
 
-/// <summary>A channel that was closed or whose deposit was exhausted, and that a newer channel has replaced or can replace.</summary>
+/// <summary>A channel that is no longer used for payments, because it was closed or its deposit was used up. A newer channel can replace it.</summary>
 /// <param name="Terms">The channel's terms.</param>
 /// <param name="SignedMicro">The cumulative amount of the highest voucher.</param>
 /// <param name="AcceptedMicro">The amount that is confirmed as paid.</param>
@@ -120,8 +120,8 @@ internal sealed record EarlierChannel(
     public ulong CallRefundsMicro { get; init; }
 
     /// <summary>
-    /// The amount of the payee's credit that this channel uses. For a credit channel, this is the deposit while open and the settled amount after closing. A
-    /// funded channel uses no credit.
+    /// The amount that this channel counts against the credit limit that the payee grants. This is the deposit while the channel is open, and the settled
+    /// amount after it is closed. It is zero if an escrow holds the deposit.
     /// </summary>
     public ulong CreditMicro =>
         Funded ? 0
@@ -136,7 +136,7 @@ internal sealed record EarlierChannel(
     }
 
     /// <summary>
-    /// Returns whether the payee's status reports this channel as closed, with a settled amount that is within both the signed amount and the deposit.
+    /// Returns whether the payee reports this channel as closed with a valid settled amount. That amount must not exceed the signed amount or the deposit.
     /// </summary>
     public bool IsValidClose(ChannelStanding standing) =>
         standing is { Known: true, Closed: true }
@@ -154,13 +154,15 @@ internal abstract record PayDecision
     /// <summary>The decision to return the voucher that was already issued for the request.</summary>
     public sealed record Repeat(ulong PriceMicro, ulong CumulativeMicro) : PayDecision;
 
-    /// <summary>The decision to wait until an in-flight voucher is resolved, because no more vouchers can be issued now.</summary>
+    /// <summary>The decision to wait until the outcome of a pending voucher is known, because no more vouchers can be issued now.</summary>
     public sealed record Wait : PayDecision;
 
     /// <summary>The decision to open the channel first, using the terms that were already proposed.</summary>
     public sealed record Open : PayDecision;
 
-    /// <summary>The decision to query the payee's available credit, because there is no channel or the deposit does not cover the price.</summary>
+    /// <summary>
+    /// The decision to ask the payee how much credit this peer has left. This is needed when there is no channel or the deposit does not cover the price.
+    /// </summary>
     public sealed record QueryCredit : PayDecision;
 
     /// <summary>The decision to reject the payment.</summary>

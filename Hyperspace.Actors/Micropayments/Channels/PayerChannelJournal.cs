@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The payments journal serialization for the payer's side of a channel.</summary>
+/// <summary>Serializes the payer's side of a channel for the payments journal.</summary>
 internal static class PayerChannelJournal
 {
     /// <summary>Registers the mappings for payer channel events and snapshots.</summary>

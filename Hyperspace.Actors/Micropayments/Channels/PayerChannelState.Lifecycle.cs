@@ -103,20 +103,22 @@ internal sealed partial record PayerChannelState
             : (null, NotOpen);
 
     /// <summary>
-    /// Returns the amount of the final voucher: the amount that the payer recorded as paid, minus any additional refunds that the payee reports. If the payee
-    /// reports a higher spent or settled amount and a signed voucher covers it, returns that amount instead.
+    /// Returns the amount of the final voucher. Normally this is the amount that the payer recorded as paid, minus any additional refunds that the payee
+    /// reports. If the payee requires a higher amount, that amount is used, provided that the payer has already signed a voucher for that much.
     /// </summary>
     public ulong GetFinalMicro(ulong requiredMicro, ulong callRefundsMicro = 0) => CurrentChannel.GetFinalMicro(requiredMicro, callRefundsMicro);
 
-    /// <summary>The current channel, in the form in which it is stored after being replaced.</summary>
+    /// <summary>The current channel, converted to the record type that is used for earlier channels.</summary>
     public EarlierChannel CurrentChannel =>
         new(Terms!, SignedMicro, AcceptedMicro, Vouchers, DepositMicro, Funded: Funded) { CallRefundsMicro = CallRefundsMicro };
 
-    /// <summary>Returns the replaced but unclosed channel with the specified ID, or null if there is none.</summary>
+    /// <summary>Finds a channel that has been replaced by a newer one but is not closed yet. Returns null if no such channel has the specified ID.</summary>
     public EarlierChannel? FindReplaced(ChannelId channelId) =>
         EarlierChannels.Where((used, index) => IsReplaced(index) && ChannelIds.ToId(ChannelIds.Compute(used.Terms)) == channelId).FirstOrDefault();
 
-    /// <summary>Returns the event that closes a replaced channel, or null if the payee's status is not a valid report that the channel is closed.</summary>
+    /// <summary>
+    /// Returns the event that marks an earlier channel as closed. Returns null unless the payee reports the channel as closed with a valid amount.
+    /// </summary>
     public static PayerChannelEvents.EarlierClosed? DecideClosed(EarlierChannel replaced, ChannelStanding standing) =>
         replaced.IsValidClose(standing)
             ? new PayerChannelEvents.EarlierClosed(
@@ -126,7 +128,9 @@ internal sealed partial record PayerChannelState
             )
             : null;
 
-    /// <summary>Returns the event that closes the current channel, or null if the payee's status is not a valid report that the channel is closed.</summary>
+    /// <summary>
+    /// Returns the event that marks the current channel as closed. Returns null unless the payee reports the channel as closed with a valid amount.
+    /// </summary>
     public PayerChannelEvents.Closed? DecideClosed(ChannelStanding standing) =>
         Terms is not null && CurrentChannel.IsValidClose(standing)
             ? new PayerChannelEvents.Closed(standing.SettledMicro, DepositMicro - standing.SettledMicro)

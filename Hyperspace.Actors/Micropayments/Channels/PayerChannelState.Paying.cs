@@ -12,7 +12,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed partial record PayerChannelState
 {
     /// <summary>
-    /// Creates the event that proposes a credit channel with the payee's terms, the specified deposit, and a salt derived from 32 random bytes.
+    /// Creates the event that proposes a new channel, to be paid on credit. The channel uses the payee's terms, the specified deposit, and a salt derived from
+    /// 32 random bytes.
     /// </summary>
     public static PayerChannelEvents.Proposed Propose(PayerChannelCommands.Pay pay, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
         Propose(pay.ChannelKey, pay.Terms, payer, random, depositMicro, funded: false);
@@ -95,8 +96,8 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Decides how to cover a payment after a credit query: by topping up the credit channel or by proposing a new channel. Returns the event to persist or a
-    /// refusal. Both are null if a top-up is already in progress.
+    /// Decides how to fund a payment after the payee has reported the available credit. The options are to increase the current channel's deposit or to propose
+    /// a new channel. Returns the event to persist or a refusal. Both are null if a top-up is already in progress.
     /// </summary>
     /// <param name="pay">The payment to cover.</param>
     /// <param name="reportedCredit">The credit that the payee reported, or null to estimate the credit from the payee's terms and the payer's records.</param>
@@ -136,8 +137,8 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Returns the terms and amounts of a request's accepted or in-flight voucher, including vouchers of earlier channels. Returns null if there is no such
-    /// voucher.
+    /// Finds the accepted or pending voucher for a request, in the current channel or an earlier one. Returns the channel's terms and the voucher's amounts, or
+    /// null if there is no such voucher.
     /// </summary>
     public (ChannelTerms Terms, ulong PriceMicro, ulong CumulativeMicro)? FindVoucher(string requestId) =>
         InFlight.TryGetValue(requestId, out var inFlight) ? (Terms!, inFlight.PriceMicro, inFlight.CumulativeMicro)
@@ -166,14 +167,14 @@ internal sealed partial record PayerChannelState
             : CreateStatus(requestId, accepted: false, 0);
     }
 
-    /// <summary>Returns the event that resolves a request's in-flight voucher, or null if the request is not in flight.</summary>
+    /// <summary>Returns the event that records whether a request's pending voucher was accepted, or null if the request has no pending voucher.</summary>
     public PayerChannelEvents.Resolved? Resolve(string requestId, bool accepted) =>
         InFlight.ContainsKey(requestId) ? new PayerChannelEvents.Resolved(requestId, accepted) : null;
 
     /// <summary>
-    /// Returns the event that resolves an in-flight voucher from the payee's status, or null if the request is not in flight. Reported spending beyond all paid
-    /// and in-flight amounts counts as paid, up to the signed amount, even if the payee reports the request as unpaid. As a result, sessions never record less
-    /// spending than is owed.
+    /// Returns the event that records a pending voucher's outcome from the payee's report, or null if the request has no pending voucher. The payee may report
+    /// the request as unpaid, yet report more spending than the other payments explain. The excess then counts as paid, up to the signed amount. As a result,
+    /// sessions never record less spending than is owed.
     /// </summary>
     public PayerChannelEvents.Resolved? Resolve(string requestId, ChannelStanding standing)
     {
@@ -197,7 +198,7 @@ internal sealed partial record PayerChannelState
         );
     }
 
-    /// <summary>Decides whether to increase the payment for an in-flight stream and returns the event to persist or a refusal.</summary>
+    /// <summary>Decides whether to increase the payment for a running stream. Returns the event to persist or a refusal.</summary>
     public (PayerChannelEvents.VoucherRaised? Event, Refusal? Refusal) Decide(MeteringCommands.Raise raise)
     {
         if (Terms is null || !InFlight.ContainsKey(raise.RequestId))
@@ -235,15 +236,15 @@ internal sealed partial record PayerChannelState
             : (new PayerChannelEvents.VoucherRaised(raise.RequestId, raise.Increment.MicroUnits, committed + raise.Increment.MicroUnits), null);
     }
 
-    /// <summary>Returns the event that resolves an in-flight stream at its final cost, or null if the stream is not in flight.</summary>
+    /// <summary>Returns the event that records a stream's final cost, or null if the stream has no pending payment.</summary>
     public PayerChannelEvents.Resolved? Resolve(MeteringCommands.EndStream end) =>
         InFlight.TryGetValue(end.RequestId, out var inFlight)
             ? new PayerChannelEvents.Resolved(end.RequestId, !end.Cost.IsZero, 0, end.Cost.MicroUnits < inFlight.PriceMicro ? end.Cost.MicroUnits : 0)
             : null;
 
     /// <summary>
-    /// Estimates the available credit from the payer's records. Unclosed credit channels count with their full deposit, and closed channels with their settled
-    /// amount. The estimate ignores netting, which only the payee can compute.
+    /// Estimates the available credit from the payer's records. For channels paid on credit, the full deposit counts as used until they are closed, and the
+    /// settled amount afterward. Debts that the payee owes this peer are not offset, because only the payee can compute the net amount.
     /// </summary>
     private ulong EstimateAvailableCredit(PaymentTerms terms)
     {

@@ -15,8 +15,8 @@ internal sealed partial record PayerChannelState
     private const string KeptMemo = "kept by the payee, which had said that less was spent";
 
     /// <summary>
-    /// Creates the reconciliation query that is sent before the first payment after startup. The query requests the status of in-flight vouchers and pending
-    /// refunds, and all channels that are not known to be closed.
+    /// Creates the query with which the payer checks its records against the payee's, before the first payment after startup. The query asks for the status of
+    /// pending vouchers and pending refunds. It also asks for all channels that are not known to be closed.
     /// </summary>
     public ChannelsQuery CreateReconciliationQuery()
     {
@@ -34,8 +34,8 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Returns whether a channel that the payee reports must be verified on chain. Verification is required if the channel is missing from the journal, or if
-    /// it is funded and the report differs from the journal.
+    /// Returns whether a channel that the payee reports must be verified on chain. Verification is required if the channel is missing from the journal. It is
+    /// also required if an escrow holds the deposit and the report differs from the journal.
     /// </summary>
     public bool RequiresEscrowCheck(ProvenChannel reported) =>
         reported is { Terms: { } terms, Standing: { Known: true } standing }
@@ -48,8 +48,8 @@ internal sealed partial record PayerChannelState
         );
 
     /// <summary>
-    /// Replaces the deposit and closed state in a payee's report with the values from the escrow. Returns null if the channel should have an escrow deposit but
-    /// has none, in which case the report must be ignored.
+    /// Corrects a payee's report of a channel by taking the deposit and the closed flag from the escrow. Returns null if the channel should have an escrow
+    /// deposit but has none. The report must then be ignored.
     /// </summary>
     /// <param name="reported">The channel as reported by the payee.</param>
     /// <param name="escrowChannel">The channel's state in the escrow, or null if the escrow has no such channel.</param>
@@ -68,8 +68,9 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Returns the events that the payee has proven but the journal lacks: opens, top-ups, closes, payments and refunds. Returns null if nothing is missing.
-    /// Also returns null while a voucher is in flight, because its price could be mistaken for a missing payment.
+    /// Returns the events that are missing from the payer's journal, according to the payee's evidence. These can be channel openings, top-ups, closings,
+    /// payments and refunds. Returns null if nothing is missing. Also returns null while a voucher is pending, because its price could be mistaken for a
+    /// missing payment.
     /// </summary>
     /// <param name="reported">The channels that the payee reported, after verification by <see cref="ApplyEscrowState"/>.</param>
     /// <param name="binding">The identity binding that proves the payee's wallet address.</param>
@@ -97,9 +98,10 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Recovers payments that are missing from the journal, as a single payment. This method supports legacy payees, which do not report their channels before
-    /// being paid. The payee must prove, with this peer's own signature, that it spent more than the journal shows as signed. Returns null without such proof,
-    /// or while another request is in flight and could be mistaken for a missing payment. In that case, the status of the last request triggers the recovery.
+    /// Recovers payments that are missing from the journal, and records them as a single payment. This method is for payees that run an older version, which
+    /// does not report channels before being paid. The payee must show a voucher from this peer that proves more spending than the journal's highest voucher.
+    /// Returns null without such proof. Also returns null while another request is pending, because it could be mistaken for a missing payment. The recovery
+    /// then happens when the status of the last pending request arrives.
     /// </summary>
     /// <param name="standing">The channel status that the payee reported.</param>
     /// <param name="requestId">The ID of the request that was queried.</param>
@@ -123,7 +125,7 @@ internal sealed partial record PayerChannelState
             : null;
     }
 
-    /// <summary>Returns whether a newer channel has replaced the reported channel, so that no payment depends on it.</summary>
+    /// <summary>Returns whether the channel that the payee reports is one of the earlier channels, which are no longer used for payments.</summary>
     public bool IsEarlier(ProvenChannel reported) =>
         EarlierChannels.Exists(used => reported.Standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(used.Terms)));
 
@@ -212,8 +214,8 @@ internal sealed partial record PayerChannelState
         && standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(terms));
 
     /// <summary>
-    /// Returns whether a channel that is missing from the journal belongs to this channel key. A closed channel requires proof of payment, because a payee
-    /// could otherwise fill the journal with any number of channels.
+    /// Returns whether a channel that the payee reports should be added to the journal. The channel must have been created for this payee and currency. A
+    /// closed channel also requires proof of payment, because a payee could otherwise fill the journal with invented channels.
     /// </summary>
     private bool IsMissing(ProvenChannel channel) =>
         ChannelIds.IsSaltForKey(ChannelKey, channel.Terms)
@@ -230,8 +232,8 @@ internal sealed partial record PayerChannelState
         && VoucherVerifier.IsSigned(terms, highest);
 
     /// <summary>
-    /// Returns the events for payments and refunds on the current channel that are missing from the journal. Each side's total includes the refunds that it has
-    /// recorded.
+    /// Returns the events for payments and refunds on the current channel that are missing from the journal. Refunds are added back to each party's total
+    /// before the totals are compared, because the parties may have recorded different refunds.
     /// </summary>
     private IEnumerable<object> GetMissingPayments(ChannelStanding standing)
     {

@@ -8,8 +8,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed partial record PayerChannelState
 {
     /// <summary>
-    /// Validates a payee's refund and returns the event to persist. Returns null if the call was not paid over this or an earlier channel, the refund exceeds
-    /// the call's cost, or the refund was already applied.
+    /// Validates a payee's refund and returns the event to persist. Returns null if the refund exceeds the call's cost or was already applied. Also returns
+    /// null if the call was not paid over this channel or an earlier one.
     /// </summary>
     /// <param name="refund">The parsed refund. The caller has verified that the payee signed it for this peer.</param>
     /// <param name="record">The signed refund record.</param>
@@ -45,7 +45,8 @@ internal sealed partial record PayerChannelState
     public bool MayBeRefunded(string requestId) => Requests.TryGet(requestId, out var paid) && paid is { Accepted: true, RefundedMicro: 0, CostMicro: > 0 };
 
     /// <summary>
-    /// Returns the event that starts polling for a call's refund, or null if polling has already started, is unnecessary, or is at its limit.
+    /// Returns the event that starts polling for a call's refund. Returns null if polling has already started or is unnecessary, or if too many refunds are
+    /// pending.
     /// </summary>
     public PayerChannelEvents.RefundAwaited? DecideAwaitRefund(string requestId, SessionId? sessionId) =>
         MayBeRefunded(requestId) && !AwaitedRefunds.ContainsKey(requestId) && AwaitedRefunds.Count < ChannelLimits.MaxAwaitedRefunds
@@ -53,14 +54,15 @@ internal sealed partial record PayerChannelState
             : null;
 
     /// <summary>
-    /// Returns the event that stops polling for a refund when the payee reports that the call is no longer running, or null otherwise. Apply any reported
-    /// refund first.
+    /// Returns the event that stops polling for a refund. Returns null if no refund is awaited or the payee reports that the call is still running. If the
+    /// payee reported a refund, apply it before calling this method.
     /// </summary>
     public PayerChannelEvents.RefundDenied? DecideRefundDenied(string requestId, ChannelStanding standing) =>
         AwaitedRefunds.ContainsKey(requestId) && !standing.RequestRunning ? new PayerChannelEvents.RefundDenied(requestId) : null;
 
     /// <summary>
-    /// Returns whether the payer may have missed refunds: either a call paid before the restart is still running, or the payee reports a higher refund total.
+    /// Returns whether the payer may have missed refunds. This is possible if a call that was paid before the restart is still running, or if the payee reports
+    /// more refunds than the payer recorded.
     /// </summary>
     public bool MayHaveMissedRefunds(ChannelStanding standing) =>
         IsCurrentChannel(standing) && (standing.RequestRunning || standing.CallRefundsMicro > CallRefundsMicro);

@@ -7,19 +7,21 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The payer's state of one channel. Up to <see cref="Window"/> vouchers can be in flight. Each voucher signs the confirmed amount plus all in-flight prices,
-/// including its own. A payee can claim only the highest voucher, so the payer risks at most one window of unserved requests. This type is immutable and does
-/// no I/O.
+/// The payer's state of one channel. Up to <see cref="Window"/> vouchers can be in flight, which means sent but not yet confirmed. A new voucher's amount is
+/// the confirmed total plus the prices of all in-flight requests, including the new request. A payee can claim only the highest voucher, so the payer can lose
+/// at most the price of the in-flight requests. This type is immutable and does no I/O.
 /// </summary>
 internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
 {
     // One contradiction can result from a disk that was rolled back. Two indicate an untrustworthy payee.
     private const int MaxContradictions = 1;
 
-    /// <summary>The maximum number of in-flight vouchers. The effective limit drops to one after the payee reports inconsistent amounts.</summary>
+    /// <summary>
+    /// The maximum number of vouchers that can await confirmation at the same time. The limit drops to one after the payee reports inconsistent amounts.
+    /// </summary>
     public int Window { get; init; } = 1;
 
-    /// <summary>The peer ID of the payee, which is the same for every channel with this key.</summary>
+    /// <summary>The peer ID of the payee. It stays the same when the channel is replaced by a new one.</summary>
     public string Payee => ChannelKey.PayeePeerId;
 
     public ChannelTerms? Terms { get; init; }
@@ -29,7 +31,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
     /// <summary>Whether the deposit is in the escrow or is being transferred there.</summary>
     public bool Funded { get; init; }
 
-    /// <summary>The deposit, which is the maximum cumulative amount of a voucher.</summary>
+    /// <summary>The channel's deposit. The cumulative amount of a voucher cannot exceed it.</summary>
     public ulong DepositMicro { get; init; }
 
     /// <summary>The cumulative amount of the highest signed voucher.</summary>
@@ -43,7 +45,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
 
     public long Vouchers { get; init; }
 
-    /// <summary>The in-flight vouchers, by request ID.</summary>
+    /// <summary>The vouchers that were issued but are not yet known to be accepted or rejected, keyed by request ID.</summary>
     public ImmutableDictionary<string, PayerChannelEvents.VoucherIssued> InFlight { get; init; } =
         ImmutableDictionary.Create<string, PayerChannelEvents.VoucherIssued>(StringComparer.Ordinal);
 
@@ -52,19 +54,18 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
 
     public RecentRequests<PayerRequest> Requests { get; init; } = new();
 
-    /// <summary>The paid calls for which the payee has not yet granted or denied a refund, each with the session that paid.</summary>
+    /// <summary>The paid calls for which the payee has not yet granted or denied a refund. Each entry includes the session that paid.</summary>
     public ImmutableDictionary<string, SessionId?> AwaitedRefunds { get; init; } = ImmutableDictionary.Create<string, SessionId?>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The calls that sessions paid most recently, oldest first. After a crash, this list is the only record of calls that may have been running and may be
-    /// refunded.
+    /// The most recently paid calls, oldest first. After a crash, this list is the only way to find calls that were still running and might be refunded.
     /// </summary>
     public ImmutableArray<PayerChannelEvents.RefundAwaited> LastPaid { get; init; } = [];
 
-    /// <summary>The earlier channels with this key, oldest first.</summary>
+    /// <summary>The earlier channels to the same payee in the same currency, oldest first.</summary>
     public ImmutableList<EarlierChannel> EarlierChannels { get; init; } = [];
 
-    /// <summary>The number of times that the payee kept a voucher that it had reported as rejected.</summary>
+    /// <summary>The number of times that the payee reported a voucher as rejected but later counted it as paid.</summary>
     public int Contradictions { get; init; }
 
     /// <summary>The target deposit of the top-up in progress, or 0 if there is none.</summary>
@@ -175,9 +176,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             CallRefunds = ToAmount(CallRefundsMicro),
         };
 
-    /// <summary>
-    /// Returns all channels with this key, oldest first. The last entry is the current channel, unless that channel was closed and not replaced.
-    /// </summary>
+    /// <summary>Returns all channels to this payee in this currency, oldest first. The last entry is the current channel, if there is one.</summary>
     public PayerChannelHistory GetHistory() =>
         new([
             .. EarlierChannels.Select(
@@ -211,7 +210,8 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
         resolved.CostMicro > 0 ? Math.Min(resolved.CostMicro, inFlight.PriceMicro) : inFlight.PriceMicro;
 
     /// <summary>
-    /// Returns whether the earlier channel at an index was replaced without being closed. A channel stays current while its successor is only proposed.
+    /// Returns whether the earlier channel at an index has been replaced but not closed. A channel does not count as replaced until its successor has been
+    /// opened.
     /// </summary>
     private bool IsReplaced(int index) => !EarlierChannels[index].IsClosed && !(index == EarlierChannels.Count - 1 && Terms is not null && !IsOpen);
 

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The peer-wide dependencies of payer channel actors.</summary>
+/// <summary>The dependencies that all payer channel actors of a peer share.</summary>
 /// <param name="Identity">The identity whose wallet signs vouchers.</param>
 /// <param name="Payees">The client for calls to payees.</param>
 /// <param name="Escrow">The service that funds channels on chain.</param>
@@ -24,6 +24,6 @@ internal sealed record PayerContext(
     Func<byte[]> NewSalt
 )
 {
-    /// <summary>The channels that have been reconciled with their payee since this process started.</summary>
+    /// <summary>The channels whose records have been checked against the payee's since this process started.</summary>
     public ConcurrentDictionary<ChannelKey, bool> Reconciled { get; } = new();
 }

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// A FIFO queue of payments that are waiting for in-flight vouchers. The queue holds at most <see cref="ChannelLimits.MaxWaiting"/> payments.
+/// A FIFO queue of payments that are waiting for earlier vouchers to be confirmed. The queue holds at most <see cref="ChannelLimits.MaxWaiting"/> payments.
 /// </summary>
 internal sealed class PaymentQueue(TimeProvider time, TimeSpan maxWait)
 {

@@ -4,8 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// An immutable map of a channel's last <see cref="Capacity"/> requests by ID, which evicts the oldest request first. Eviction is safe because cumulative
-/// amounts only increase, so the voucher of an evicted request is stale.
+/// An immutable map of a channel's last <see cref="Capacity"/> requests, keyed by ID. The oldest request is evicted first. An evicted request's voucher cannot
+/// be reused, because its cumulative amount is lower than the channel's current total.
 /// </summary>
 internal sealed record RecentRequests<T>
 {
@@ -16,7 +16,9 @@ internal sealed record RecentRequests<T>
 
     private ImmutableQueue<string> Order { get; init; } = [];
 
-    /// <summary>The IDs of requests that are requeued instead of evicted when they become the oldest.</summary>
+    /// <summary>
+    /// The IDs of requests that are spared from eviction once. When such a request becomes the oldest, it moves to the end of the queue instead.
+    /// </summary>
     private ImmutableHashSet<string> SecondChance { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>Whether any request has been evicted.</summary>
@@ -48,7 +50,7 @@ internal sealed record RecentRequests<T>
         return trimmed with { ById = trimmed.ById.Add(id, request), Order = trimmed.Order.Enqueue(id) };
     }
 
-    /// <summary>Evicts the oldest request. A request with an exemption uses it up and moves to the end of the queue instead.</summary>
+    /// <summary>Evicts the oldest request. A request that is marked for a second chance loses the mark and moves to the end of the queue instead.</summary>
     private RecentRequests<T> WithoutOldest()
     {
         var (order, secondChance) = (Order.Dequeue(out var oldest), SecondChance);

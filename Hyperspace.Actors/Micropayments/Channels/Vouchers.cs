@@ -9,18 +9,18 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The EIP-712 domain of a channel's vouchers, <c>{name, version "1", chainId, verifyingContract}</c>, used with the struct <c>Voucher(bytes32
-/// channelId,uint128 cumulativeAmount)</c> (draft-evm-session).
+/// The EIP-712 domain of a channel's vouchers: <c>{name, version "1", chainId, verifyingContract}</c>. The signed struct is <c>Voucher(bytes32
+/// channelId,uint128 cumulativeAmount)</c>, as defined by draft-evm-session.
 /// </summary>
 /// <param name="name">The domain name: <see cref="Native"/> or <see cref="TempoStream"/>.</param>
 /// <param name="chainId">The EIP-155 chain ID.</param>
 /// <param name="escrow">The 20-byte address of the escrow contract that holds the deposit.</param>
 internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byte> escrow)
 {
-    /// <summary>The domain name that the EVM session draft defines.</summary>
+    /// <summary>The EIP-712 domain name that the draft-evm-session specification defines.</summary>
     public const string Native = "EVM Payment Channel";
 
-    /// <summary>The domain name that mppx's <c>sessionLegacy</c> uses.</summary>
+    /// <summary>The EIP-712 domain name that the mppx library uses for <c>sessionLegacy</c>.</summary>
     public const string TempoStream = "Tempo Stream Channel";
 
     private const int Word = 32;
@@ -52,7 +52,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
         return domain;
     }
 
-    /// <summary>Computes the 32-byte digest that the payer signs for a cumulative amount in token units.</summary>
+    /// <summary>Computes the 32-byte digest that the payer signs for a voucher. The cumulative amount is in the token's units.</summary>
     public byte[] ComputeDigest(ReadOnlySpan<byte> channelId, UInt128 cumulative)
     {
         var digest = new byte[Keccak256.Size];

@@ -14,9 +14,9 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Charge;
 
 /// <summary>
-/// Manages the HTTP charges of one payer. The actor persists each decision of <see cref="ChargeState"/> before replying, and settles due charges on chain.
-/// Events that occur during a journal write are batched, so many credentials share one disk flush. The in-memory state can be ahead of the journal, so a failed
-/// write stops the actor.
+/// Manages the HTTP charges of one payer. The actor persists each decision of <see cref="ChargeState"/> before replying, and settles charges on chain when they
+/// are due. Events that occur during a journal write are batched, so many payments share one disk flush. A failed write stops the actor, because the in-memory
+/// state may contain changes that were not persisted.
 /// </summary>
 internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 {

@@ -6,14 +6,14 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 /// <summary>The persisted events of a payer's HTTP charges.</summary>
 internal static class ChargeEvents
 {
-    /// <summary>An authorization was accepted, and its request can be served.</summary>
+    /// <summary>A signed payment authorization was accepted, and the request that it pays for can be served.</summary>
     public sealed record Accepted(ChargeAuthorization Authorization, string Fingerprint, string? IdempotencyKey, DateTimeOffset At)
     {
         /// <summary>The tool that was paid for, or null if unknown.</summary>
         public string? Tool { get; init; }
     }
 
-    /// <summary>The request for a payment was served.</summary>
+    /// <summary>The request that a payment was made for has been served.</summary>
     public sealed record Served(string PaymentId, int Status, string BodyHash) : CallEnded;
 
     /// <summary>A payment was refunded because its request was not served. The authorization is never settled, so the payer is not charged.</summary>

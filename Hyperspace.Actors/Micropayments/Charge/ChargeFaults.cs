@@ -40,10 +40,10 @@ internal static class ChargeFaults
     /// <summary>All charge fault points.</summary>
     public static IReadOnlyList<string> All { get; } = [Ran, .. PointsAfterEvent.Values];
 
-    /// <summary>Crashes the process if the specified fault point is armed.</summary>
+    /// <summary>Crashes the process if a test has enabled the specified fault point.</summary>
     public static void Hit(string point) => FaultPoints.Hit(point);
 
-    /// <summary>Crashes the process if the fault point for the specified event is armed. Call this method after the event is persisted.</summary>
+    /// <summary>Crashes the process if a test has enabled the fault point for the specified event. Call this method after the event is persisted.</summary>
     public static void HitAfter(object evt)
     {
         if (FaultPoints.IsArmed && PointsAfterEvent.TryGetValue(evt.GetType(), out var point))

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>The payments journal serialization (<c>charge_journal.proto</c>) for HTTP charges.</summary>
+/// <summary>Serializes HTTP charges for the payments journal (<c>charge_journal.proto</c>).</summary>
 internal static class ChargeJournal
 {
     /// <summary>The journal format for the events and snapshots of charges and of the payer list.</summary>

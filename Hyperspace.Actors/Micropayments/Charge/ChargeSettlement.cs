@@ -5,12 +5,12 @@ using Hyperspace.Contracts.Chain;
 namespace Hyperspace.Actors.Micropayments.Charge;
 
 /// <summary>
-/// Builds the EIP-3009 <c>transferWithAuthorization</c> transaction that settles an authorization. Any account can send the transaction, but it can pay only
-/// the payee.
+/// Builds the EIP-3009 <c>transferWithAuthorization</c> transaction that settles an authorization. Any account can send the transaction, but the funds can go
+/// only to the payee.
 /// </summary>
 internal static class ChargeSettlement
 {
-    /// <summary>Creates the transaction intent that settles a payment on chain.</summary>
+    /// <summary>Creates the request for the transaction that settles a payment on chain.</summary>
     public static ChainCommands.Submit CreateIntent(ChargePayment payment)
     {
         var a = payment.Authorization;

@@ -38,12 +38,12 @@ internal sealed record ChargePayment(ChargeAuthorization Authorization, string F
 
     public SettlementStatus Settlement { get; init; }
 
-    /// <summary>The number of failed settlement attempts so far. Each attempt uses a separate intent.</summary>
+    /// <summary>The number of failed settlement attempts so far. Each attempt uses a separate transaction.</summary>
     public int Attempt { get; init; }
 
     public ulong Micro => Authorization.Value.MicroUnits;
 
-    /// <summary>The ID of the transaction intent for the current settlement attempt.</summary>
+    /// <summary>The ID under which the transaction for the current settlement attempt is submitted.</summary>
     public string IntentId => $"charge-{Authorization.ChainId}-{Authorization.Nonce}" + (Attempt > 0 ? $"-{Attempt}" : "");
 }
 
@@ -69,7 +69,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public static readonly TimeSpan ClockSkew = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The maximum time until an authorization becomes valid. This allows for a payer's clock that is ahead. Settlement waits until the authorization is valid.
+    /// The maximum time by which an authorization's start time can lie in the future. This tolerates a payer whose clock is ahead. Settlement waits until the
+    /// authorization is valid.
     /// </summary>
     public static readonly TimeSpan MaxStartDelay = TimeSpan.FromMinutes(5);
 
@@ -91,10 +92,12 @@ internal sealed record ChargeState(PayerKey PayerKey)
 
     public ulong OwedMicro { get; init; }
 
-    /// <summary>The payments whose requests are being served by this process. The set is not persisted, so the payer can retry after a crash.</summary>
+    /// <summary>
+    /// The payments whose requests this process is currently serving. The set is not persisted, so that a payer can retry a request that a crash interrupted.
+    /// </summary>
     public ImmutableHashSet<string> InService { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>The payments that this process has submitted to the chain. A submitted authorization is publicly readable.</summary>
+    /// <summary>The payments that this process has submitted to the chain. Once submitted, an authorization is visible to anyone.</summary>
     public ImmutableHashSet<string> Submitted { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>The total cost of served calls, in micro-units.</summary>
@@ -103,7 +106,10 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// <summary>The total refunded for failed calls, in micro-units.</summary>
     public ulong RefundedMicro { get; init; }
 
-    /// <summary>The times of the most recent refunds that were not covered by served calls, in Unix milliseconds.</summary>
+    /// <summary>
+    /// The times of the latest refunds that count toward the refund rate limit, in Unix milliseconds. A refund counts if the payer's total refunds exceed its
+    /// total spending on served calls.
+    /// </summary>
     public ImmutableList<long> UncoveredRefundTimes { get; init; } = [];
 
     private Currency Currency => Currency.Parse(PayerKey.Value[(PayerKey.Value.IndexOf(':', StringComparison.Ordinal) + 1)..]);
@@ -232,8 +238,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     /// <summary>
-    /// Returns whether a recorded charge can be reversed, which is possible only until the payment is submitted to the chain. A reversal is needed if this
-    /// actor timed out and the payer received a response that nothing was charged.
+    /// Returns whether a recorded charge can be reversed. A reversal is needed when this actor answered too late and the payer was already notified that the
+    /// call was free. It is possible only until the payment is submitted to the chain.
     /// </summary>
     private bool CanReverseCharge(ChargeCommands.Failed failed) => failed.PayerWasNotified && !Submitted.Contains(failed.PaymentId);
 
@@ -269,8 +275,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
         ];
 
     /// <summary>
-    /// Returns the payments to settle now. All served payments are due if their total reaches the threshold. Otherwise, only payments that are old enough or
-    /// about to expire are due.
+    /// Returns the payments to settle now. If their total reaches the settlement threshold, all payments for served requests are returned. Otherwise, only
+    /// those that are old enough or about to expire are returned.
     /// </summary>
     public IReadOnlyList<ChargePayment> GetDue(PayOptions options, DateTimeOffset now)
     {
@@ -279,8 +285,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     /// <summary>
-    /// Returns the subset of <see cref="GetDue"/> that the specified events made due. Payments that became due only through elapsed time may be omitted. This
-    /// avoids scanning all payments after a sale below the threshold.
+    /// Returns the payments that became due because of the specified events. Unlike <see cref="GetDue"/>, this method may omit payments that became due only
+    /// because time passed. It avoids scanning all payments after each sale while the unsettled total is below the settlement threshold.
     /// </summary>
     public IReadOnlyList<ChargePayment> GetDueAfter(IReadOnlyList<object> events, PayOptions options, DateTimeOffset now) =>
         UnsettledMicro >= options.SettleAtMicro || events.Any(e => e is not (ChargeEvents.Accepted or ChargeEvents.Served))
@@ -297,7 +303,10 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// <summary>Returns the payments that can be settled: those that were served and whose authorization is already valid.</summary>
     public IEnumerable<ChargePayment> GetSettleable(DateTimeOffset now) => Open.Select(id => Payments[id]).Where(p => CanSettle(p, now));
 
-    /// <summary>Returns refund events for due payments that were never served because this peer stopped, and that the payer has not retried.</summary>
+    /// <summary>
+    /// Returns refund events for payments whose requests were never served because this peer stopped. A payment is refunded only if it is due for settlement
+    /// and the payer has not retried the request.
+    /// </summary>
     public IReadOnlyList<ChargeEvents.Refunded> GetAbandonedRefunds(PayOptions options, DateTimeOffset now) =>
         [
             .. Open.Where(id => Payments[id] is { IsServed: false } payment && !InService.Contains(id) && IsDue(payment, options, now))

@@ -6,7 +6,7 @@ internal sealed record ChargeTimeouts
     /// <summary>The interval between checks for due payments.</summary>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The timeout for persisting a submitted transaction.</summary>
+    /// <summary>The time to wait for confirmation that a submitted transaction has been persisted.</summary>
     public TimeSpan SubmitTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The time to wait for a transaction to become final before polling again.</summary>

@@ -30,23 +30,27 @@ internal enum PaymentProtocol
     X402Version1,
 }
 
-/// <summary>A verified credential that a payer signed for a route and its price.</summary>
+/// <summary>A verified payment that a payer signed for a specific HTTP resource and price.</summary>
 /// <param name="Authorization">The signed authorization.</param>
 /// <param name="Protocol">The protocol that carried the credential.</param>
 internal sealed record VerifiedCharge(ChargeAuthorization Authorization, PaymentProtocol Protocol)
 {
     /// <summary>
-    /// The problem to report if the credential is too close to expiry and was not accepted earlier, or null if the credential is still fresh.
+    /// The error to return because the payment expires too soon, or null if there is enough time left. The error does not apply if the same payment was already
+    /// accepted.
     /// </summary>
     public PaymentProblem? ExpiryProblem { get; init; }
 }
 
-/// <summary>The contents of a 402 response: the MPP <c>WWW-Authenticate</c> values, and the x402 requirements for a header or the body.</summary>
+/// <summary>
+/// The payment requirements in an HTTP 402 response. For MPP, they are sent in <c>WWW-Authenticate</c> headers. For x402, they are sent in a header or in the
+/// body.
+/// </summary>
 internal sealed record ChargeChallenge(IReadOnlyList<string> Mpp, X402PaymentRequired X402);
 
 /// <summary>
-/// Issues payment challenges and verifies credentials for MPP <c>evm/charge</c> and x402 <c>exact</c>. Challenges are authenticated by their ID, and
-/// <see cref="ChargeState"/> detects reused authorizations. This type is stateless and thread-safe, and needs no network access.
+/// Issues payment challenges and verifies credentials for the MPP <c>evm/charge</c> and x402 <c>exact</c> schemes. A challenge's ID proves that this peer
+/// issued it. Reused authorizations are detected separately, by <see cref="ChargeState"/>. This type is stateless and thread-safe, and needs no network access.
 /// </summary>
 internal sealed class ChargeVerifier(
     PayOptions options,
@@ -234,8 +238,8 @@ internal sealed class ChargeVerifier(
     }
 
     /// <summary>
-    /// Verifies that an authorization pays the exact price to this peer and is signed by its sender. Any expiry is accepted if it leaves enough time for
-    /// settlement. An authorization that becomes valid shortly is accepted and settled later.
+    /// Verifies that an authorization pays the exact price to this peer and is signed by its sender. The expiry time must leave enough time for settlement, but
+    /// has no upper limit. An authorization whose start time is slightly in the future is accepted and settled later.
     /// </summary>
     private (VerifiedCharge? Charge, PaymentProblem? Problem) Verify(
         SignedTransfer transfer,

@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Charge;
 
 /// <summary>
-/// Caches the on-chain token balances of payers. Balances must be checked because addresses are free to create and an unfunded authorization is worthless. This
-/// type is thread-safe.
+/// Caches the on-chain token balances of payers. Balances must be checked because anyone can sign a payment authorization from an empty account. This type is
+/// thread-safe.
 /// </summary>
 internal sealed class PayerBalanceCache(IChains chains, TimeProvider time)
 {

@@ -15,7 +15,7 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <summary>The polling interval and timeouts for paid fetches.</summary>
 internal sealed record FetchTimeouts
 {
-    /// <summary>The interval between on-chain checks of unresolved authorizations.</summary>
+    /// <summary>The interval between on-chain checks of payment authorizations whose outcome is unknown.</summary>
     public TimeSpan SweepInterval { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
@@ -23,13 +23,14 @@ internal sealed record FetchTimeouts
     /// </summary>
     public TimeSpan ExpiryGracePeriod { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>The timeout for all chain queries in one check.</summary>
+    /// <summary>The total time allowed for the chain queries of one periodic check.</summary>
     public TimeSpan ChainTimeout { get; init; } = TimeSpan.FromSeconds(20);
 }
 
 /// <summary>
-/// Coordinates HTTP fetches that may require payment, as a single entity. The actor persists the events that <see cref="FetchState"/> accepts and runs at most
-/// one <see cref="FetchCall"/> per idempotency key. If a server does not report an authorization's outcome, the actor queries the chain or Stripe.
+/// A single sharded entity that coordinates HTTP fetches that may require payment. The actor persists the events that <see cref="FetchState"/> accepts, and
+/// runs at most one <see cref="FetchCall"/> per idempotency key. If a server does not report whether it collected a payment, the actor queries the chain or
+/// Stripe.
 /// </summary>
 internal sealed class FetchActor : JournaledActor, IWithTimers
 {
@@ -180,7 +181,10 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>Returns a payment's outcome to a session after a restart. An authorization that was never persisted was never sent.</summary>
+    /// <summary>
+    /// Answers a session that asks for a payment's outcome after a restart. An authorization is always persisted before it is sent, so a missing one cannot
+    /// have been paid.
+    /// </summary>
     private void Resolve(FetchCommands.Resolve resolve)
     {
         var key = resolve.ChannelKey[FetchCommands.ChannelPrefix.Length..];
@@ -338,7 +342,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
 }
 
 /// <summary>
-/// A command that checks the outcomes of unresolved authorizations and activates the fetch actor after a restart. The reply is
+/// A command that checks whether pending payment authorizations have been paid. Sending it also starts the fetch actor after a restart. The reply is
 /// <see cref="AuthorizationsChecked"/>.
 /// </summary>
 internal sealed record CheckAuthorizations;

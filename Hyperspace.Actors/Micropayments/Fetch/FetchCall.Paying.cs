@@ -8,10 +8,12 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>Pays a server's offer.</summary>
+/// <summary>Pays the price that a server asks for a request.</summary>
 internal sealed partial class FetchCall
 {
-    /// <summary>Commits or releases the session's reservation for an authorization whose outcome is known.</summary>
+    /// <summary>
+    /// Updates the session's budget once a payment's outcome is known. The reserved amount is committed if the payment was made, and released otherwise.
+    /// </summary>
     public static Task<Reply<SessionView>> CommitOrReleaseAsync(FetchServices services, Authorization known, TraceStep step) =>
         services.AskSessionAsync<SessionView>(
             known.Outcome == FetchOutcome.Paid
@@ -84,8 +86,8 @@ internal sealed partial class FetchCall
     }
 
     /// <summary>
-    /// Creates a Stripe Shared Payment Token, persists it, and then sends it. A token that was never sent cannot be used, so a failure releases the
-    /// reservation.
+    /// Creates a Stripe Shared Payment Token, persists it, and then sends it. If a failure occurs before the token is sent, the reserved budget is released,
+    /// because the token cannot be used.
     /// </summary>
     private async Task<Reply<FetchResponse>> MintAndSendAsync(Authorization authorization, StripeOffer offer)
     {

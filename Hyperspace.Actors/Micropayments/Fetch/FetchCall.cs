@@ -10,8 +10,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
 /// <summary>
-/// Executes one HTTP fetch. If the server requires payment, the call selects an offer, reserves the amount in the session, persists the authorization, and only
-/// then sends it. The reservation is committed or released as soon as the outcome is known.
+/// Executes one HTTP fetch. If the server requires payment, the call selects one of the offered payment options and reserves the amount from the session's
+/// budget. The payment authorization is persisted before it is sent. The reservation is committed or released as soon as the outcome is known.
 /// </summary>
 /// <param name="services">The peer-wide dependencies of fetches.</param>
 /// <param name="journal">The actor that persists each event and replies with the updated <see cref="Authorization"/> or a <see cref="Refusal"/>.</param>
@@ -33,7 +33,10 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     /// <summary>Whether the server has requested payment.</summary>
     public bool IsPaymentRequested { get; private set; }
 
-    /// <summary>Returns the operation name that identifies fetches from a server in guard lists and traces.</summary>
+    /// <summary>
+    /// Returns the operation name for fetches from a server: <c>fetch:</c> followed by the URL authority. The name is used in a session's access rules and in
+    /// traces.
+    /// </summary>
     public static string GetOperationName(Uri url) => "fetch:" + url.Authority;
 
     /// <summary>Computes a hash of the request's method, URL, headers and body.</summary>
@@ -52,7 +55,9 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
             )
         );
 
-    /// <summary>Sends the request and pays if the server requires it. Records at most one authorization, with the specified number.</summary>
+    /// <summary>
+    /// Sends the request and pays if the server requires it. Creates at most one payment authorization, which gets the specified sequence number.
+    /// </summary>
     public async Task<Reply<FetchResponse>> RunAsync(int number)
     {
         var free = Amount.Zero(command.MaxPrice.Currency);

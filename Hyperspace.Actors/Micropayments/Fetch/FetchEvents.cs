@@ -63,7 +63,7 @@ internal static class FetchEvents
     /// <param name="Credential">The header value that contains the token, which replaces the empty credential of <see cref="Authorized"/>.</param>
     public sealed record Minted(string Key, int Number, string Credential) : IFetchEvent;
 
-    /// <summary>The server rejected an authorization. The server can still redeem it until it expires.</summary>
+    /// <summary>The server rejected a payment authorization. The server could still collect the payment until the authorization expires.</summary>
     public sealed record Refused(string Key, int Number) : IFetchEvent;
 
     /// <summary>The server, the chain or Stripe confirmed that an authorization was paid.</summary>
@@ -73,7 +73,8 @@ internal static class FetchEvents
     public sealed record Paid(string Key, int Number, string? Reference) : IFetchEvent;
 
     /// <summary>
-    /// An authorization was never sent, or it expired and the chain or Stripe confirmed that it was not used. The reserved amount is released.
+    /// A payment authorization was not used, and the reserved amount is released. Either it was never sent, or it expired and the chain or Stripe confirmed
+    /// that it was not collected.
     /// </summary>
     public sealed record Unused(string Key, int Number) : IFetchEvent;
 }

@@ -20,6 +20,6 @@ internal static class FetchFaults
     /// <summary>All fetch fault points.</summary>
     public static IReadOnlyList<string> All { get; } = [Reserved, Journalled, Answered, Recorded];
 
-    /// <summary>Crashes the process if the specified fault point is armed.</summary>
+    /// <summary>Crashes the process if a test has enabled the specified fault point.</summary>
     public static void Hit(string point) => FaultPoints.Hit(point);
 }

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>The payments journal serialization (<c>fetch_journal.proto</c>) for paid fetches.</summary>
+/// <summary>Serializes paid fetches for the payments journal (<c>fetch_journal.proto</c>).</summary>
 internal static class FetchJournal
 {
     /// <summary>The journal format for fetch events and snapshots.</summary>

@@ -1,24 +1,30 @@
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>The limits on paid fetches.</summary>
+/// <summary>The limits on paid fetches, which are HTTP requests that this peer pays for when the server responds with 402.</summary>
 internal static class FetchLimits
 {
     /// <summary>
-    /// The maximum size of a response body, in bytes. The limit allows for another peer's <c>/pay</c> endpoint, which can return 4 MiB of files in base64.
+    /// The maximum size of a response body, in bytes. The limit is large enough for a response from another peer's <c>/pay</c> endpoint, which can contain 4
+    /// MiB of files in base64.
     /// </summary>
     public const int MaxResponseBytes = 6 * 1024 * 1024;
 
-    /// <summary>The maximum number of unresolved authorizations. The amount of each one stays reserved.</summary>
+    /// <summary>
+    /// The maximum number of payment authorizations that are neither paid nor expired. The amount of each one stays reserved in its session's budget.
+    /// </summary>
     public const int MaxOpenAuthorizations = 4096;
 
-    /// <summary>The maximum number of authorizations per call. A new one is signed only after the previous one was rejected or expired unused.</summary>
+    /// <summary>
+    /// The maximum number of payment authorizations per call. A new one is signed only if the previous one was rejected or expired without being used.
+    /// </summary>
     public const int MaxAuthorizationsPerCall = 16;
 
-    /// <summary>The maximum number of resolved calls that are retained to prevent paying twice for a retry. The oldest calls are evicted first.</summary>
+    /// <summary>The maximum number of finished calls that are remembered, so that a retry is not paid for again. The oldest calls are evicted first.</summary>
     public const int MaxRetainedCalls = 20_000;
 
     /// <summary>
-    /// The maximum number of sessions whose last unpaid fetch, including its body, is retained for later payment. The oldest entries are evicted first.
+    /// The maximum number of sessions for which an unpaid fetch is kept. Each session's last unpaid request is kept with its body, so that it can be paid for
+    /// later. The oldest entries are evicted first.
     /// </summary>
     public const int MaxUnpaidSessions = 128;
 }

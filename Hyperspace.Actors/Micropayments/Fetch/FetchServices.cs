@@ -10,7 +10,7 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>The peer-wide dependencies of paid fetches.</summary>
+/// <summary>The services and settings that all paid fetches of a peer share.</summary>
 /// <param name="Wallet">The wallet that signs authorizations.</param>
 /// <param name="Client">The client that sends HTTP requests.</param>
 /// <param name="Chains">The configured chains.</param>

@@ -35,17 +35,18 @@ internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome
     public bool IsStripe => Signed.Wire == PaymentOffer.Stripe;
 
     /// <summary>
-    /// Whether the authorization has a credential and therefore may have been sent. A Stripe authorization has no credential until its token is created.
+    /// Whether the authorization has a credential, which is the proof of payment that is sent to the server. Without a credential, the authorization cannot
+    /// have been sent. A Stripe authorization has no credential until its token is created.
     /// </summary>
     public bool HasCredential => Signed.Credential.Length > 0;
 
-    /// <summary>Whether the authorization is unresolved, so that its amount stays reserved.</summary>
+    /// <summary>Whether the server may still redeem the authorization. Its amount stays reserved while this is true.</summary>
     public bool IsOpen => Outcome is FetchOutcome.Unknown or FetchOutcome.Refused;
 
     /// <summary>The time at which the authorization expires.</summary>
     public DateTimeOffset ExpiresAt => DateTimeOffset.FromUnixTimeSeconds((long)Signed.ValidBefore);
 
-    /// <summary>The name of the system that can confirm the outcome, for use in messages.</summary>
+    /// <summary>The name of the system that can confirm the outcome ("Stripe" or "the chain"), for use in messages.</summary>
     public string OutcomeSource => IsStripe ? "Stripe" : "the chain";
 
     /// <summary>Converts the authorization to the receipt that is returned to callers.</summary>
@@ -64,7 +65,7 @@ internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome
 /// <summary>The action to take for a fetch.</summary>
 internal abstract record FetchDecision
 {
-    /// <summary>The decision to send the request and, if payment is required, sign an authorization with the specified number.</summary>
+    /// <summary>The decision to send a new request. If the server requires payment, an authorization with the specified number is signed.</summary>
     public sealed record SendNew(int Number) : FetchDecision;
 
     /// <summary>The decision to resend an existing authorization without signing a new one.</summary>
@@ -75,12 +76,12 @@ internal abstract record FetchDecision
 }
 
 /// <summary>
-/// The state of paid fetches: the authorizations that were signed for each call. No new authorization is signed while the outcome of the previous one is
-/// unknown. An amount stays reserved as long as its authorization could be redeemed. This type does no I/O.
+/// The state of paid fetches, which lists the payment authorizations that were signed for each call. A call gets no new authorization while the outcome of its
+/// previous one is unknown. An amount stays reserved in the session's budget as long as the server could redeem its authorization. This type does no I/O.
 /// </summary>
 internal sealed record FetchState
 {
-    /// <summary>The time for which a resolved call is retained after its authorizations expire.</summary>
+    /// <summary>How long a finished call is remembered after its authorizations expire.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromDays(1);
 
     // Old calls are pruned once per this many new calls.
@@ -145,9 +146,9 @@ internal sealed record FetchState
     }
 
     /// <summary>
-    /// Returns whether an event is a valid state transition. A final outcome is recorded only once, and a rejected authorization can only become paid or
-    /// unused. A new authorization requires that the call's earlier ones were rejected or unused, and that its nonce is unique. Some servers issue the same
-    /// challenge to two calls, and one transfer would then count for both.
+    /// Returns whether an event is valid in the current state. A final outcome is recorded only once, and a rejected authorization can only become paid or
+    /// unused. A call can get a new authorization only if all its earlier ones were rejected or unused. The new authorization must also have a unique nonce.
+    /// Some servers issue the same challenge to two calls, and without this check one transfer would count as payment for both.
     /// </summary>
     public bool Accepts(IFetchEvent evt)
     {

@@ -26,7 +26,7 @@ internal abstract record PaymentOffer(string Wire, ulong ChainId, byte[] Token, 
     /// <summary>The maximum validity period of an authorization.</summary>
     public static readonly TimeSpan MaxValidity = TimeSpan.FromHours(1);
 
-    /// <summary>The number of decimals that a supported token has.</summary>
+    /// <summary>The number of decimal places that a token must have to be supported.</summary>
     public const int Decimals = 6;
 
     /// <summary>Parses an amount in token units, from 1 to 2^53 − 1. The string must contain only decimal digits, without leading zeros.</summary>

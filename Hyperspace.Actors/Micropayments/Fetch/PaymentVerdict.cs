@@ -14,7 +14,9 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <param name="Reference">The receipt's payment reference, such as a transaction hash.</param>
 internal sealed record PaymentVerdict(bool IsPaid, bool IsRefused, string? Reference)
 {
-    /// <summary>Whether the payment was valid but was refunded because the tool failed. This outcome is reliable even in the response to a resend.</summary>
+    /// <summary>
+    /// Whether the payment was valid but was refunded because the tool failed. The value can be trusted even if the request was sent more than once.
+    /// </summary>
     public bool IsRefunded { get; init; }
 
     private const int MaxReferenceLength = 256;

@@ -30,7 +30,7 @@ internal static class RequestHeaders
         "X-PAYMENT",
     }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Returns whether a header name is invalid or is reserved for connection management or payments.</summary>
+    /// <summary>Returns whether a caller must not set a header, because its name is invalid or is reserved for connection management or payments.</summary>
     public static bool IsReserved(string name) =>
         Reserved.Contains(name) || name.Length is 0 or > 128 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 

@@ -9,8 +9,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
 /// <summary>
-/// Creates, queries and revokes Stripe Shared Payment Tokens on behalf of the payer. With a live key, tokens are issued to the seller. With a sandbox key, they
-/// are granted through Stripe's test helper.
+/// Creates, queries and revokes Stripe Shared Payment Tokens on behalf of the payer. With a live API key, tokens are issued to the seller. With a sandbox API
+/// key, tokens are created through Stripe's test helper API.
 /// </summary>
 internal sealed class StripeClient : IDisposable
 {
@@ -71,7 +71,8 @@ internal sealed class StripeClient : IDisposable
     }
 
     /// <summary>
-    /// Returns the outcome of an unresolved authorization, or null if there is none yet. If the server rejected the token, this method revokes it.
+    /// Asks Stripe for the outcome of an authorization, and returns null if the outcome is not known yet. If the seller's server rejected the Stripe token,
+    /// this method also revokes the token.
     /// </summary>
     /// <param name="authorization">A Stripe authorization whose token has been created.</param>
     /// <param name="hasExpired">Whether the token has expired, according to the local clock.</param>

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
 /// <summary>
-/// Tracks each session's last fetch that required payment and was not paid. The data is kept only in memory, because requests can contain the user's
+/// Remembers, for each session, the last fetch that required payment but was not paid. The data is kept only in memory, because requests can contain the user's
 /// credentials.
 /// </summary>
 internal sealed class UnpaidFetches

@@ -27,7 +27,9 @@ internal static class X402Offers
     private const string NetworkPrefix = "eip155:";
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
-    /// <summary>Parses each entry of <c>accepts</c> and returns either its offer or the reason that it is unsupported.</summary>
+    /// <summary>
+    /// Parses the <c>accepts</c> list of a 402 response. For each entry, returns either the offer or the reason why the entry is not supported.
+    /// </summary>
     /// <exception cref="FormatException">The header is not a valid x402 version 2 header.</exception>
     public static IEnumerable<(PaymentOffer? Offer, string? Reason)> Read(string header, DateTimeOffset now)
     {

@@ -28,7 +28,7 @@ internal readonly record struct Account
     /// <summary>The account for spending outside any session (debit balance).</summary>
     public static Account Expense { get; } = new("expense");
 
-    /// <summary>The account for money received (+) and paid (−) outside channels and chains, as recorded by the peer's owner.</summary>
+    /// <summary>The account for money that is received (+) or paid (−) without a channel or a blockchain. The peer's owner records these payments.</summary>
     public static Account Cash { get; } = new("cash");
 
     /// <summary>The account for Stripe charges to the owner's card (−).</summary>
@@ -41,8 +41,9 @@ internal readonly record struct Account
     public static Account Peer(string counterparty) => Create(PeerPrefix, counterparty);
 
     /// <summary>
-    /// Returns a channel's clearing account. For an incoming channel, the account holds unused prepayments (−). For an outgoing channel, it holds in-flight
-    /// vouchers and amounts that the payee kept without reporting them (+).
+    /// Returns a channel's clearing account, which temporarily holds the amounts that pass through the channel. For an incoming channel, the account holds
+    /// unused prepayments (−). For an outgoing channel, it holds vouchers that the payee has not answered yet (+). It also holds amounts that the payee kept
+    /// without reporting them (+).
     /// </summary>
     public static Account Channel(ChannelId id) => Create("channel:", id.Value);
 
@@ -54,7 +55,10 @@ internal readonly record struct Account
     /// <param name="address">The 20-byte address of the escrow contract.</param>
     public static Account Escrow(ulong chainId, ReadOnlySpan<byte> address) => Create("escrow:", FormatAddress(chainId, address));
 
-    /// <summary>Returns the account for tokens that this peer's own activity moved into (+) and out of (−) its wallet.</summary>
+    /// <summary>
+    /// Returns the account for a token in this peer's wallet. The account records only the inflows (+) and outflows (−) that result from this peer's own
+    /// activity.
+    /// </summary>
     /// <param name="chainId">The EIP-155 chain ID.</param>
     /// <param name="token">The 20-byte address of the token contract.</param>
     public static Account Wallet(ulong chainId, ReadOnlySpan<byte> token) => Create("wallet:", FormatAddress(chainId, token));

@@ -8,8 +8,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// The state that the ledger keeps for an entity of the payments journal in order to interpret the entity's next event. A book is immutable and is stored as
-/// JSON in the ledger file, which is rebuilt when the schema changes.
+/// The state that the ledger keeps for one channel, payment or transaction. The ledger needs this state to interpret the next event about that item in the
+/// payments journal. A book is immutable and is stored as JSON in the ledger file. That file is rebuilt when the schema changes.
 /// </summary>
 [JsonDerivedType(typeof(PayeeBook), "payee")]
 [JsonDerivedType(typeof(PayerBook), "payer")]
@@ -57,14 +57,17 @@ internal sealed record PayeeBook(ChannelId ChannelId, PayerId Payer, Currency Cu
 
     public long Vouchers { get; init; }
 
-    /// <summary>The amount that the escrow has paid out or, for a credit channel, the amount settled at close.</summary>
+    /// <summary>
+    /// The amount that the escrow has paid out. For a channel that runs on credit instead of an escrow, this is the amount that was settled when the channel
+    /// closed.
+    /// </summary>
     public ulong SettledMicro { get; init; }
 
     /// <summary>Whether an escrow holds the deposit.</summary>
     public bool OnChain { get; init; }
 }
 
-/// <summary>The ledger's record of a voucher that was issued and is not yet resolved.</summary>
+/// <summary>The ledger's record of a voucher that this peer has issued and that the payee has not yet accepted or rejected.</summary>
 internal sealed record VoucherInFlight(string RequestId, ulong PriceMicro, SessionId? SessionId, string? Memo);
 
 /// <summary>The ledger's state for an outgoing channel. Amounts are in micro-units.</summary>
@@ -95,7 +98,7 @@ internal sealed record PayerBook(ChannelId ChannelId, string Payee, Currency Cur
 
     public long Vouchers { get; init; }
 
-    /// <summary>The in-flight vouchers, in the order in which they were issued.</summary>
+    /// <summary>The vouchers that the payee has not yet accepted or rejected, in the order in which they were issued.</summary>
     public ImmutableList<VoucherInFlight> Flying { get; init; } = [];
 
     /// <summary>The previous channel, which this channel replaces when it opens.</summary>
@@ -115,7 +118,7 @@ internal sealed record IntentBook(ulong ChainId) : Book;
 /// <param name="Tool">The tool that was paid for, or null if unknown.</param>
 internal sealed record ChargeBook(PayerId Payer, ulong ChainId, string Token, Currency Currency, ulong Micro, string? Tool = null) : Book;
 
-/// <summary>The ledger's state for an unresolved authorization that this peer signed for an HTTP server.</summary>
+/// <summary>The ledger's state for a payment authorization that this peer signed for an HTTP server and whose final outcome is not known yet.</summary>
 /// <param name="Payee">The payee's ID, in the form <c>eip155:{chainId}:{0x…}</c>.</param>
 /// <param name="ChainId">The EIP-155 chain ID.</param>
 /// <param name="Token">The 20-byte token address, in hex.</param>

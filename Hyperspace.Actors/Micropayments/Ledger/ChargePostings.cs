@@ -5,8 +5,9 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for EIP-3009 authorizations that pay this peer over HTTP. An accepted authorization is income and a receivable from the payer's
-/// address. Settlement moves the amount to the wallet, and a failed settlement leaves the receivable open. If the tool fails, the entry is reversed.
+/// Creates ledger entries for EIP-3009 authorizations that pay this peer over HTTP. An accepted authorization is recorded as income and as a debt of the
+/// payer's address. On-chain settlement moves the amount to the wallet account. If settlement fails, the debt remains. If the tool fails, the entry is
+/// reversed.
 /// </summary>
 internal static class ChargePostings
 {
@@ -24,7 +25,8 @@ internal static class ChargePostings
         };
 
     /// <summary>
-    /// Returns the posting for an event, or null if the event is inconsistent with the book. A payment can be marked as served after its book is closed.
+    /// Returns the ledger changes for an event, or null if the event is inconsistent with the payment's recorded state. An event that marks the call as served
+    /// is always accepted, even if the payment is already settled.
     /// </summary>
     public static Posting? FromEvent(ChargeBook? book, object evt) =>
         (book, evt) switch

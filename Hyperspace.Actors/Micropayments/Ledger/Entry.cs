@@ -11,13 +11,13 @@ internal enum LineKind
     /// <summary>A voucher payment or reversal on an outgoing channel.</summary>
     Paid = 2,
 
-    /// <summary>The allocation of a paid amount to a request.</summary>
+    /// <summary>The use of a channel payment to cover the cost of a request.</summary>
     Spent = 3,
 
     /// <summary>An EIP-3009 authorization that was accepted or issued for one request.</summary>
     Charged = 4,
 
-    /// <summary>The settlement of a debt, either on chain, by card, or through a recorded external payment.</summary>
+    /// <summary>The settlement of a debt: on chain, by card, or by an external payment that the peer's owner recorded.</summary>
     Settled = 5,
 
     /// <summary>A deposit into or refund from an escrow.</summary>
@@ -41,7 +41,7 @@ internal sealed class Entry
 
     private Entry(string memo, IReadOnlyList<EntryLine> lines) => (Memo, Lines) = (memo, lines);
 
-    /// <summary>The currency of transaction fees. One unit is one wei, and there are no micro-units.</summary>
+    /// <summary>The currency of transaction fees. Unlike other currencies, its amounts are counted in wei instead of micro-units.</summary>
     public static Currency Wei { get; } = Currency.Parse("WEI");
 
     /// <summary>The description of the entry.</summary>

@@ -5,12 +5,13 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for this peer's payments to HTTP servers, by EIP-3009 authorization or Stripe token. As soon as an authorization can be sent, it is a
-/// liability and an expense of its session. A completed payment credits the wallet or card account. If the authorization expires unused, the entry is reversed.
+/// Creates ledger entries for this peer's payments to HTTP servers, which use an EIP-3009 authorization or a Stripe token. As soon as an authorization is ready
+/// to send, it is recorded as a debt to the server and as an expense of the session. A completed payment is credited to the wallet account or the card account.
+/// If the authorization expires unused, the entry is reversed.
 /// </summary>
 internal static class FetchPostings
 {
-    /// <summary>Returns the posting for a new authorization, or null if its currency or payee is invalid.</summary>
+    /// <summary>Returns the ledger changes for a new authorization, or null if its currency or payee is invalid.</summary>
     public static Posting? FromEvent(FetchEvents.Authorized e)
     {
         if (!Currency.TryParse(e.Currency, out var currency) || e.Payee.Length == 0)
@@ -33,7 +34,7 @@ internal static class FetchPostings
         );
     }
 
-    /// <summary>Returns the posting for a later event of an authorization, or null if the event is unexpected.</summary>
+    /// <summary>Returns the ledger changes for an event about an existing authorization, or null if the event is unexpected.</summary>
     public static Posting? FromEvent(FetchBook book, object evt) =>
         evt switch
         {

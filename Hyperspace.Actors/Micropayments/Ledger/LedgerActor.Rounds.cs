@@ -9,11 +9,15 @@ using Hyperspace.Contracts.Transport;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>Closes, persists and publishes settlement rounds, and stores the settlements that other peers publish.</summary>
+/// <summary>
+/// Closes, persists and publishes settlement rounds, and stores the settlements that other peers publish. A settlement round sums up one period's channel
+/// payments with each counterparty.
+/// </summary>
 internal sealed partial class LedgerActor
 {
     /// <summary>
-    /// Closes the oldest round that is due, or the current round on explicit request. Later rounds are closed after the ledger has projected this one.
+    /// Closes the oldest settlement round whose period has ended. On explicit request, the current round can be closed early. The next round is closed only
+    /// after this one has been written to the ledger file.
     /// </summary>
     private object? CloseNextRound(LedgerStore ledger, LedgerCommands.CloseRound? request)
     {

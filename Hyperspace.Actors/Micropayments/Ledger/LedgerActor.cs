@@ -17,9 +17,9 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 internal sealed record LedgerServices(PeerOptions Options, PeerIdentity Identity, HybridClock Clock, TimeProvider Time);
 
 /// <summary>
-/// Maintains this peer's double-entry ledger as a projection of the payments journal. The actor catches up with the journal before answering each query, and it
-/// closes and publishes settlement rounds. Payments never call the ledger, so it adds no latency to them. The actor is the only entity in its shard region and
-/// persists only round events.
+/// Maintains this peer's double-entry ledger, which is derived from the payments journal. The actor reads any new journal events before it answers a query. It
+/// also closes and publishes settlement rounds, and these are the only events that it persists itself. Payments never call the ledger, so the ledger does not
+/// slow them down. The actor is the only entity in its shard region.
 /// </summary>
 internal sealed partial class LedgerActor : JournaledActor
 {
@@ -117,8 +117,8 @@ internal sealed partial class LedgerActor : JournaledActor
     }
 
     /// <summary>
-    /// Projects one page of the journal, so that other messages can be handled between pages. After the last page, answers the queries that were already
-    /// queued.
+    /// Applies the next page of journal events to the ledger. Only one page is applied at a time, so that other messages can be handled in between. After the
+    /// last page, answers the queries that were already queued.
     /// </summary>
     private void ProjectNextPage()
     {

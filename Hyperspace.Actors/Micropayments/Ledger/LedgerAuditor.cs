@@ -7,14 +7,16 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>The totals that the channel actors reported for an audit, and the ledger's books from just before they were queried.</summary>
+/// <summary>
+/// The input for auditing channels: the totals that the channel actors reported, and the ledger's state for each channel just before those actors were queried.
+/// </summary>
 /// <param name="Before">The ledger's books at the time that the channels were queried.</param>
 /// <param name="Totals">The totals that the channels reported.</param>
 internal sealed record ChannelStatements(IReadOnlyDictionary<string, Book> Before, ChannelTotals Totals);
 
 /// <summary>
-/// Audits the ledger by rebuilding it from the journal in a temporary file and comparing the two row by row. The audit also checks that all lines sum to zero,
-/// recomputes each closed round, and compares the channel accounts with the channels' own state.
+/// Audits the ledger by rebuilding it from the journal in a temporary file and comparing the two files row by row. The audit also checks that all entry lines
+/// sum to zero and recomputes each closed settlement round. Finally, it compares each channel's account with the state that the channel itself reports.
 /// </summary>
 internal sealed class LedgerAuditor(PeerOptions options)
 {
@@ -261,12 +263,12 @@ internal sealed class LedgerAuditor(PeerOptions options)
 }
 
 /// <summary>
-/// The figures on which the ledger and a channel must agree, in micro-units. The spent amount applies only to the payee. The signed amount and the in-flight
-/// flag apply only to the payer.
+/// The figures on which the ledger and a channel must agree. Amounts are in micro-units. Only the payee tracks the spent amount. Only the payer tracks the
+/// signed amount and whether a voucher is in flight.
 /// </summary>
 internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulong SettledMicro, ulong SignedMicro, bool InFlight, long Vouchers)
 {
-    /// <summary>Returns the figures of a channel's book, or null if the book is null or is not a channel book.</summary>
+    /// <summary>Returns the figures from the ledger's state for a channel, or null if that state is null or does not describe a channel.</summary>
     public static ChannelFigures? From(Book? book) =>
         book switch
         {
@@ -299,7 +301,7 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
         return figures;
     }
 
-    /// <summary>Returns the clearing account of a book's channel.</summary>
+    /// <summary>Returns the clearing account of the channel that a ledger state describes.</summary>
     public static Account GetAccount(Book book) =>
         Account.Channel(
             book switch
@@ -310,7 +312,7 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
             }
         );
 
-    /// <summary>Returns the balance that a channel's clearing account must have according to its book.</summary>
+    /// <summary>Returns the balance that a channel's clearing account must have, computed from the ledger's state for that channel.</summary>
     public static Int128 GetExpectedBalance(Book book) =>
         book switch
         {

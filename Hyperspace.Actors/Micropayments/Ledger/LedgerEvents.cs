@@ -22,7 +22,7 @@ internal static class LedgerEvents
     public sealed record RoundPublished(long StartMs);
 }
 
-/// <summary>The payments journal serialization (<c>ledger_journal.proto</c>) for the ledger's own events.</summary>
+/// <summary>Serializes the ledger's own events for the payments journal (<c>ledger_journal.proto</c>).</summary>
 internal static class LedgerJournal
 {
     /// <summary>The journal format for the ledger's events and snapshot.</summary>

@@ -43,7 +43,10 @@ public static class LedgerExtensions
                 }
             );
 
-    /// <summary>Keeps the ledger active, so that it closes rounds and receives other peers' settlements even when there are no queries.</summary>
+    /// <summary>
+    /// An actor that periodically sends a message to the ledger to keep it running. The ledger then closes settlement rounds and receives other peers'
+    /// settlements even when there are no queries.
+    /// </summary>
     private sealed class LedgerTimer : HandlerActor, IWithTimers
     {
         private static readonly TimeSpan StartInterval = TimeSpan.FromMinutes(1);

@@ -8,7 +8,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>The position up to which the ledger has projected the payments journal.</summary>
+/// <summary>The position of the last event in the payments journal that has been applied to the ledger.</summary>
 /// <param name="Ordering">The journal position of the last projected event, or 0 if there is none.</param>
 /// <param name="PersistenceId">The persistence ID of the last projected event.</param>
 /// <param name="SequenceNr">The sequence number of the last projected event.</param>
@@ -17,8 +17,8 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 internal sealed record LedgerPosition(long Ordering, string PersistenceId, long SequenceNr, long Events, long Entries);
 
 /// <summary>
-/// The ledger's SQLite file. Everything except settlements received from other peers can be rebuilt from the payments journal, so a corrupt or outdated file is
-/// discarded. Amounts are stored as text because they can exceed SQLite's integer range.
+/// The ledger's SQLite file. A corrupt or outdated file is discarded and rebuilt from the payments journal. Only the settlements received from other peers
+/// cannot be rebuilt this way. Amounts are stored as text because they can exceed SQLite's integer range.
 /// </summary>
 internal sealed class LedgerFile : IDisposable
 {
@@ -84,7 +84,7 @@ internal sealed class LedgerFile : IDisposable
     /// <summary>The connection to the ledger file. The connection is not thread-safe.</summary>
     public SqliteConnection Connection { get; }
 
-    /// <summary>The prepared statements on the same connection, used to write each entry.</summary>
+    /// <summary>The cached prepared statements of the ledger's connection, which are used to write entries.</summary>
     public SqliteStatements Prepared { get; }
 
     /// <summary>Opens or creates the ledger file. A corrupt or outdated file is replaced.</summary>
@@ -118,7 +118,7 @@ internal sealed class LedgerFile : IDisposable
     /// <summary>Opens an existing ledger file for reading, concurrently with its writer.</summary>
     public static LedgerFile OpenToRead(string path) => new(path, SqliteFile.OpenReadOnly(path));
 
-    /// <summary>Returns the position up to which the journal has been projected.</summary>
+    /// <summary>Returns the position of the last journal event that has been applied to the ledger.</summary>
     public LedgerPosition GetPosition()
     {
         using var command = CreateCommand("SELECT ordering, persistence_id, sequence_nr, events, entries FROM position");

@@ -11,8 +11,8 @@ using Hyperspace.Actors.Persistence.Journal;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Projects the payments journal into the ledger file. Each transaction writes a page of events together with the new position, so the result does not depend
-/// on page boundaries or interruptions. This type is not thread-safe.
+/// Applies the events of the payments journal to the ledger file. Each transaction writes a page of events together with the new journal position. The result
+/// is therefore the same regardless of how the events are paged or when the work is interrupted. This type is not thread-safe.
 /// </summary>
 internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
 {
@@ -32,7 +32,8 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
         };
 
     /// <summary>
-    /// Projects at most <paramref name="limit"/> further events, up to journal position <paramref name="last"/>. Returns the number of events projected.
+    /// Applies up to <paramref name="limit"/> new events to the ledger, stopping at journal position <paramref name="last"/>. Returns the number of events that
+    /// were applied.
     /// </summary>
     /// <exception cref="DbException">The journal cannot be read, or the ledger cannot be written. The ledger is unchanged.</exception>
     public int ProjectPage(int limit = PageSize, long last = long.MaxValue)
@@ -95,7 +96,7 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
         }
     }
 
-    /// <summary>Projects a journal row and returns the number of ledger entries that it produced.</summary>
+    /// <summary>Applies a journal row to the ledger and returns the number of ledger entries that the row produced.</summary>
     private static int ProjectRow(LedgerPage page, JournalRow row)
     {
         page.TrackSequence(row);
@@ -126,7 +127,10 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
     }
 }
 
-/// <summary>The writes of one projection transaction. Each balance and book is read once and written once.</summary>
+/// <summary>
+/// Applies one page of journal events to the ledger file within a single transaction. Account balances and the state of each channel or payment are cached, so
+/// each is read once and written once.
+/// </summary>
 internal sealed class LedgerPage(LedgerFile file)
 {
     private readonly Dictionary<string, (long SequenceNr, Book? Book)> _books = new(StringComparer.Ordinal);
@@ -151,7 +155,7 @@ internal sealed class LedgerPage(LedgerFile file)
     /// <summary>Counts an event that produces no entry because this version cannot interpret it.</summary>
     public void Skip(string manifest) => _skipped[manifest] = _skipped.GetValueOrDefault(manifest) + 1;
 
-    /// <summary>Writes and returns the posting for an event. Returns null if the event cannot be posted.</summary>
+    /// <summary>Writes an event's changes to the ledger and returns them. Returns null if the event cannot be applied.</summary>
     /// <param name="row">The journal row that contains the event.</param>
     /// <param name="part">The index of the event within the row.</param>
     /// <param name="evt">The event to post.</param>
@@ -179,7 +183,7 @@ internal sealed class LedgerPage(LedgerFile file)
         return posting;
     }
 
-    /// <summary>Stores a round that this peer closed and updates the counterparties' positions.</summary>
+    /// <summary>Stores a settlement round that this peer closed, and updates each counterparty's total net debt.</summary>
     public void AddRound(LedgerEvents.RoundClosed closed, byte[] payload)
     {
         file.Execute("INSERT OR REPLACE INTO rounds VALUES ($start, $event, 0)", ("$start", closed.StartMs), ("$event", payload));
@@ -198,7 +202,7 @@ internal sealed class LedgerPage(LedgerFile file)
     public void MarkPublished(LedgerEvents.RoundPublished published) =>
         file.Execute("UPDATE rounds SET published = 1 WHERE start_ms = $start", ("$start", published.StartMs));
 
-    /// <summary>Writes the modified balances and books, and the counts of skipped events.</summary>
+    /// <summary>Writes the cached changes to the ledger file: account balances, the state of channels and payments, and the counts of skipped events.</summary>
     public void Flush()
     {
         foreach (var ((account, currency), (debits, credits)) in _balances)

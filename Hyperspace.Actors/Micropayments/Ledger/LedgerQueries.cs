@@ -14,7 +14,8 @@ internal sealed class LedgerQueries(LedgerFile file)
     private const string MaxCodePoint = "\U0010FFFF";
 
     /// <summary>
-    /// Returns the balances, in every currency, of the accounts that start with <paramref name="prefix"/> and sort after <paramref name="after"/>.
+    /// Returns the balances of accounts in every currency. Includes only accounts whose names start with <paramref name="prefix"/> and sort after
+    /// <paramref name="after"/>.
     /// </summary>
     public LedgerBalances GetBalances(string prefix, string after, int limit)
     {
@@ -101,8 +102,8 @@ internal sealed class LedgerQueries(LedgerFile file)
             : null;
 
     /// <summary>
-    /// Returns the last journal position after <paramref name="ordering"/> that precedes the first entry at or after <paramref name="endMs"/>. Returns the
-    /// current position if there is no such entry.
+    /// Finds the journal position at which a period ends. Searches after <paramref name="ordering"/> for the first ledger entry dated <paramref name="endMs"/>
+    /// or later, and returns the position just before that entry. Returns the ledger's current position if there is no such entry.
     /// </summary>
     public long GetLastOrderingBefore(long ordering, long endMs) =>
         file.QueryInt64(
@@ -115,7 +116,7 @@ internal sealed class LedgerQueries(LedgerFile file)
             ? (first / LedgerPage.MaxParts) - 1
             : file.GetPosition().Ordering;
 
-    /// <summary>Computes each counterparty's net amount from channel payments between two journal positions.</summary>
+    /// <summary>Computes the net amount for each counterparty by summing the channel payments that lie between two journal positions.</summary>
     /// <param name="after">The position where the previous round ended (exclusive).</param>
     /// <param name="through">The position where this round ends (inclusive).</param>
     /// <param name="getPosition">A function that returns a counterparty's net debt in a currency over all earlier rounds, in micro-units.</param>
@@ -171,7 +172,7 @@ internal sealed class LedgerQueries(LedgerFile file)
         return skipped;
     }
 
-    /// <summary>Returns the books of all channels, keyed by <c>{side}:{channelId}</c>.</summary>
+    /// <summary>Returns the ledger's state for every channel, keyed by <c>{side}:{channelId}</c>.</summary>
     public IReadOnlyDictionary<string, Book> GetChannelBooks()
     {
         using var command = file.CreateCommand("SELECT book FROM books WHERE book IS NOT NULL");

@@ -7,7 +7,7 @@ using Hyperspace.Actors.Persistence.Sqlite;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>An open ledger file and the journal that it is projected from. This type is not thread-safe.</summary>
+/// <summary>An open ledger file together with the journal that the ledger is built from. This type is not thread-safe.</summary>
 internal sealed class LedgerStore : IDisposable
 {
     private readonly IJournalReader _journal;
@@ -31,7 +31,7 @@ internal sealed class LedgerStore : IDisposable
 
     public SettlementTable Settlements { get; }
 
-    /// <summary>The position up to which the journal has been projected.</summary>
+    /// <summary>The position of the last journal event that has been applied to the ledger.</summary>
     public LedgerPosition Position => _file.GetPosition();
 
     /// <summary>Opens the ledger file and the journal. A ledger that is corrupt, outdated, or built from a different journal is recreated.</summary>
@@ -63,7 +63,10 @@ internal sealed class LedgerStore : IDisposable
         }
     }
 
-    /// <summary>Loads received settlements from the peer's database and replicates later changes to it. Does nothing if the peer has no database.</summary>
+    /// <summary>
+    /// Loads the settlements received from other peers out of this peer's database, and writes later changes back to that database. Does nothing if the peer
+    /// has no database.
+    /// </summary>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
     public void EnableReplication(Func<StoreOutboxWriter>? createWriter)
     {

@@ -5,12 +5,15 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for an incoming channel. A spent amount is debited to the payer's <c>peer:</c> account and credited to income through the channel's
-/// clearing account. The unspent part of a voucher is not a debt, because both sides close the channel at the spent amount. An escrow payout settles the debt.
+/// Creates ledger entries for an incoming channel. When the payer spends an amount, it is debited to the payer's <c>peer:</c> account and credited to income.
+/// The amount passes through the channel's clearing account on the way. The payer does not owe the unspent part of a voucher, because both sides close the
+/// channel at the spent amount. A payout from the escrow settles the payer's debt.
 /// </summary>
 internal static class PayeePostings
 {
-    /// <summary>Returns the posting for a newly opened channel. Opening creates no entry, regardless of where the deposit is held.</summary>
+    /// <summary>
+    /// Returns the ledger changes for a newly opened channel. Opening a channel creates no ledger entry, even if the deposit is in an escrow.
+    /// </summary>
     /// <param name="persistenceId">The entity's persistence ID, which ends with the channel ID.</param>
     /// <param name="opened">The event that opened the channel.</param>
     public static Posting? FromEvent(string persistenceId, PayeeChannelEvents.Opened opened) =>
@@ -30,7 +33,7 @@ internal static class PayeePostings
             )
             : null;
 
-    /// <summary>Returns the posting for an event of an open channel, or null if the event is unexpected.</summary>
+    /// <summary>Returns the ledger changes for an event on an open channel, or null if the event is unexpected.</summary>
     public static Posting? FromEvent(PayeeBook book, object evt) =>
         evt switch
         {
@@ -76,7 +79,10 @@ internal static class PayeePostings
     private static Posting PostChange(PayeeBook before, PayeeBook after, string memo) =>
         new(after, Entry.Create(memo, [.. Earn(after, (Int128)after.SpentMicro - before.SpentMicro), .. Settle(before, after)]));
 
-    /// <summary>Returns the posting for a close. An amount settled in excess of spending is income, and spending that was not settled is written off.</summary>
+    /// <summary>
+    /// Returns the ledger changes for closing a channel. If the settled amount is more than the payer spent, the difference is income. If it is less, the
+    /// difference is written off.
+    /// </summary>
     private static Posting PostClosed(PayeeBook before, PayeeBook after) =>
         new(after, Entry.Create("closed", [.. Earn(after, (Int128)after.SettledMicro - after.SpentMicro), .. Settle(before, after)]));
 

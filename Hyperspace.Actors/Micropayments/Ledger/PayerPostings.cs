@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// </summary>
 internal static class PayerPostings
 {
-    /// <summary>Returns the posting for a proposed channel. A proposal creates no entry.</summary>
+    /// <summary>Returns the ledger changes for a proposed channel. A proposal creates no ledger entry.</summary>
     /// <param name="book">The book of the previous channel, if any.</param>
     /// <param name="proposed">The event that proposed the channel.</param>
     public static Posting? FromEvent(PayerBook? book, PayerChannelEvents.Proposed proposed)
@@ -35,7 +35,7 @@ internal static class PayerPostings
             : null;
     }
 
-    /// <summary>Returns the posting for an event of a proposed or open channel, or null if the event is unexpected.</summary>
+    /// <summary>Returns the ledger changes for an event on a proposed or open channel, or null if the event is unexpected.</summary>
     public static Posting? FromEvent(PayerBook book, object evt) =>
         evt switch
         {
@@ -119,8 +119,8 @@ internal static class PayerPostings
     }
 
     /// <summary>
-    /// Returns the posting for a refund, which reverses both the debt and the session's expense. If the channel is closed, its settlement already excluded the
-    /// refunded amount.
+    /// Returns the ledger changes for a refund, which reverses both the debt to the payee and the session's expense. If the channel is already closed, only the
+    /// session's expense is reversed, because the final settlement did not include the refunded amount.
     /// </summary>
     private static Posting PostRefunded(PayerBook book, PayerChannelEvents.Refunded e)
     {
@@ -146,8 +146,8 @@ internal static class PayerPostings
     }
 
     /// <summary>
-    /// Returns the posting for a close. The payee receives the settled amount, regardless of earlier entries, and the channel's clearing account returns to
-    /// zero.
+    /// Returns the ledger changes for closing a channel. Earlier entries are adjusted so that the payee receives exactly the settled amount. The balance of the
+    /// channel's clearing account returns to zero.
     /// </summary>
     private static Posting PostClosed(PayerBook book, PayerChannelEvents.Closed e)
     {

@@ -22,14 +22,16 @@ internal sealed record Posting(Book? Book, Entry? Entry = null, PayerBook? Close
 }
 
 /// <summary>
-/// Converts the events of the payments journal to postings. An event that cannot be posted returns null and is counted as skipped. This type does no I/O.
+/// Converts each event of the payments journal to a posting, which describes the event's effect on the ledger. If an event cannot be converted, the result is
+/// null and the event is counted as skipped. This type does no I/O.
 /// </summary>
 internal static class Postings
 {
     private static readonly Posting Empty = new((Book?)null);
 
     /// <summary>
-    /// Returns the key of an event's book: the entity's persistence ID, plus a suffix if the entity manages several payments, intents or channels.
+    /// Returns the key under which the ledger stores its state for an event's channel, payment or transaction. The key is the persistence ID of the entity that
+    /// wrote the event. A suffix is added if that entity manages several such items.
     /// </summary>
     public static string GetBookId(string persistenceId, object evt) =>
         evt is IChainEvent intent ? $"{persistenceId}/{intent.IntentId}"
@@ -39,7 +41,7 @@ internal static class Postings
         : evt is PayerChannelEvents.EarlierClosed closed ? $"{persistenceId}/{closed.ChannelId}"
         : persistenceId;
 
-    /// <summary>Returns the posting for an event, or null if the event is inconsistent with the earlier events.</summary>
+    /// <summary>Returns the ledger changes for an event, or null if the event is inconsistent with the earlier events.</summary>
     /// <param name="persistenceId">The persistence ID of the entity that wrote the event.</param>
     /// <param name="book">The book that is stored under the key from <see cref="GetBookId"/>.</param>
     /// <param name="evt">The event to post.</param>
@@ -81,8 +83,8 @@ internal static class Postings
         };
 
     /// <summary>
-    /// Returns the posting for a transaction event. Only the fee is posted, even for a reverted transaction. The transferred amount is posted from the
-    /// submitter's own events.
+    /// Returns the ledger changes for an event about an on-chain transaction. Only the fee is recorded here, and it is recorded even if the transaction
+    /// reverted. The transferred amount is recorded from the events of the actor that submitted the transaction.
     /// </summary>
     private static Posting? FromEvent(IntentBook intent, object evt) =>
         evt switch

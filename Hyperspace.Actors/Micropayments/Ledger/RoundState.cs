@@ -19,8 +19,9 @@ internal sealed record RoundState
     public ImmutableList<LedgerEvents.RoundClosed> Unpublished { get; init; } = [];
 
     /// <summary>
-    /// Returns the start of the next round, given the time <paramref name="first"/> of the first payment that no round covers. Each period has at most one
-    /// round. If the payment's period already has a round, the result is the period after the latest round.
+    /// Returns the start time of the next settlement round. This is normally the start of the period that contains <paramref name="first"/>, the time of the
+    /// earliest payment not yet included in a round. Each period has at most one round. If that period already has one, the period after the latest round is
+    /// used instead.
     /// </summary>
     public long GetRoundStart(DateTimeOffset first, TimeSpan period)
     {
@@ -30,7 +31,8 @@ internal sealed record RoundState
     }
 
     /// <summary>
-    /// Returns whether a round can be closed at <paramref name="now"/>. The round's period must have ended or, for an early close, must have started.
+    /// Returns whether a round can be closed at <paramref name="now"/>. Normally the round's period must have ended. For an early close, the period only needs
+    /// to have started.
     /// </summary>
     public static bool IsDue(long startMs, DateTimeOffset now, TimeSpan period, bool early)
     {

@@ -19,16 +19,16 @@ internal sealed record ReceivedSettlement(string Author, HybridTime Time, Settle
 /// <summary>Signs, validates and parses the settlement records that are published on the mesh. This type does no I/O.</summary>
 public static class SettlementRecords
 {
-    /// <summary>The name of the replicated set, which also names its file.</summary>
+    /// <summary>The name of the replicated set of settlement records. The set's file has the same name.</summary>
     internal const string SetName = "settlements";
 
     /// <summary>The maximum size of a settlement envelope, in bytes.</summary>
     public const int MaxBytes = 96 * 1024;
 
-    /// <summary>The maximum number of lines in one part of a round.</summary>
+    /// <summary>The maximum number of lines in one settlement record. A round with more lines is published as several records, called parts.</summary>
     public const int MaxLines = 512;
 
-    /// <summary>The maximum number of parts in one round.</summary>
+    /// <summary>The maximum number of records (parts) into which one settlement round is split.</summary>
     public const int MaxParts = 64;
 
     private const int MaxPeerIdLength = 128;
@@ -37,7 +37,8 @@ public static class SettlementRecords
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(7);
 
     /// <summary>
-    /// The validator for topics with the prefix <see cref="Topics.Settlements"/>. A settlement is valid only on the parent topic or on its round's topic.
+    /// The validator for topics with the prefix <see cref="Topics.Settlements"/>. A settlement is valid only if it arrives on the general settlements topic or
+    /// on the topic for its round.
     /// </summary>
     internal static RecordTopic<ReceivedSettlement> Topic { get; } = new(Validate);
 
@@ -50,8 +51,8 @@ public static class SettlementRecords
     }
 
     /// <summary>
-    /// Creates the signed envelopes for a round. Counterparties that are identified only by an address are omitted, because no peer could cross-check those
-    /// lines and payer addresses are private.
+    /// Creates the signed envelopes that publish a settlement round. Counterparties that have only a wallet address and no peer ID are omitted. No peer could
+    /// cross-check their amounts, and payer addresses are private.
     /// </summary>
     internal static IReadOnlyList<SignedEnvelope> Seal(PeerIdentity identity, LedgerEvents.RoundClosed round, HybridClock clock)
     {

@@ -5,24 +5,28 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Stores this peer's rounds and the settlements received from other peers. The table retains the newest <see cref="MaxPartsPerCounterparty"/> parts per
-/// counterparty, and the last <see cref="MaxStrangerParts"/> parts from all strangers combined. Received settlements never change a balance.
+/// Stores this peer's settlement rounds and the settlement records (parts) received from other peers. For each peer that has an account in this ledger, the
+/// table keeps the newest <see cref="MaxPartsPerCounterparty"/> records. For all other peers combined, it keeps the last <see cref="MaxStrangerParts"/>
+/// records. Received settlements never change a balance.
 /// </summary>
 internal sealed class SettlementTable(LedgerFile file, string self)
 {
-    /// <summary>The maximum number of parts retained per author that has an account in this ledger.</summary>
+    /// <summary>The maximum number of settlement records that are kept from each peer that has an account in this ledger.</summary>
     public const int MaxPartsPerCounterparty = 64;
 
-    /// <summary>The maximum total number of parts retained from authors that have no account in this ledger.</summary>
+    /// <summary>The maximum total number of settlement records that are kept from peers that have no account in this ledger.</summary>
     public const int MaxStrangerParts = 256;
 
     /// <summary>The maximum number of this peer's rounds in one query result.</summary>
     public const int MaxRounds = 16;
 
-    /// <summary>The maximum number of received parts in one query result.</summary>
+    /// <summary>The maximum number of settlement records from other peers in one query result.</summary>
     public const int MaxReceivedParts = 64;
 
-    /// <summary>Stores a received settlement. If the same author, round and part is already stored, the most recently signed version wins.</summary>
+    /// <summary>
+    /// Stores a settlement record from another peer. If a record with the same author, round and part number is already stored, the one that was signed later
+    /// is kept.
+    /// </summary>
     public void Store(ReceivedSettlement received)
     {
         using var transaction = file.Connection.BeginTransaction();
@@ -61,7 +65,10 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         transaction.Commit();
     }
 
-    /// <summary>Returns the local and received settlements for one round or for the latest rounds, with their pairwise comparison.</summary>
+    /// <summary>
+    /// Returns the settlements of this peer and of other peers, for one round or for the latest rounds. The result also shows whether each pair of
+    /// counterparties reported matching amounts.
+    /// </summary>
     public LedgerSettlements Read(long? startMs)
     {
         var local = ReadLocal(startMs);
@@ -70,8 +77,8 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     }
 
     /// <summary>
-    /// Cross-checks the lines of settlements whose authors are each other's counterparties. Each pair is reported once, with the author of the earlier
-    /// settlement first.
+    /// Checks whether peers that paid each other reported matching amounts in their settlements. Each pair of peers is reported once. The peer whose settlement
+    /// comes first in the input is named first.
     /// </summary>
     public static IReadOnlyList<SettlementPair> Compare(IReadOnlyList<SettlementView> settlements)
     {

@@ -3,8 +3,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Metering;
 
 /// <summary>
-/// The amount of a channel's balance that one stream can spend. The payer sets the allowance with each voucher, because other requests share the same balance.
-/// This type is thread-safe.
+/// The part of a channel's balance that one stream may spend. Other requests share the same balance, so the payer states this limit with each voucher. This
+/// type is thread-safe.
 /// </summary>
 /// <param name="limit">The allowance that the first voucher grants.</param>
 internal sealed class StreamAllowance(Amount limit)

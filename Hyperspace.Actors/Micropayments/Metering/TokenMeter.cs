@@ -20,27 +20,29 @@ internal abstract record MeteredEvent
     /// <param name="Spent">The part of the accepted amount that has been spent.</param>
     public sealed record Paid(IReadOnlyList<string> Texts, long Tokens, Amount Cost, Amount Accepted, Amount Spent) : MeteredEvent;
 
-    /// <summary>The stream is paused until the payer sends a voucher for the cumulative amount <paramref name="Required"/>.</summary>
+    /// <summary>An event that pauses the stream until the payer sends a voucher for the cumulative amount <paramref name="Required"/>.</summary>
     public sealed record VoucherNeeded(Amount Required, Amount Accepted, Amount Deposit) : MeteredEvent;
 
-    /// <summary>The stream is paused until the payer increases its allowance to <paramref name="Required"/>.</summary>
+    /// <summary>An event that pauses the stream until the payer raises the stream's spending limit to <paramref name="Required"/>.</summary>
     public sealed record AllowanceNeeded(Amount Required) : MeteredEvent;
 
-    /// <summary>The stream stopped because no voucher arrived, the channel closed, or the journal failed. No more tokens are delivered.</summary>
+    /// <summary>
+    /// An event that ends the stream because no voucher arrived, the channel closed, or a journal write failed. No more tokens are delivered.
+    /// </summary>
     public sealed record Stopped(Refusal Refusal, long Tokens, Amount Cost) : MeteredEvent
     {
         /// <summary>
-        /// Whether the reported cost is certain. If false, undelivered tokens may have been persisted as paid, and <c>channel.status</c> returns the actual
-        /// cost.
+        /// Whether the reported cost is certain. If false, the channel may have been charged for tokens that were not delivered. In that case,
+        /// <c>channel.status</c> returns the actual cost.
         /// </summary>
         public bool IsCostKnown => Refusal.Code is not (ErrorCodes.Timeout or ErrorCodes.JournalFailed);
     }
 }
 
 /// <summary>
-/// Releases the tokens of a stream as they are paid for. The cost is deducted from the channel's balance and persisted before delivery, and tokens that
-/// accumulate in the meantime share one journal write. If the balance is too low, the meter requests a voucher and pauses. The bounded queue applies
-/// backpressure to the token producer.
+/// Delivers the tokens of a stream as they are paid for. Before tokens are delivered, their cost is deducted from the channel's balance and written to the
+/// journal. Tokens that arrive during that write are paid for together in the next one. If the balance is too low, the meter requests a voucher and pauses. The
+/// token queue is bounded, so a pause also slows down the producer.
 /// </summary>
 /// <param name="channels">The shard region of the payee's channels.</param>
 /// <param name="channelId">The channel that pays for the stream.</param>
@@ -64,7 +66,8 @@ internal sealed class TokenMeter(
 )
 {
     /// <summary>
-    /// The maximum number of tokens that are paid for in one step. This limit bounds the payer's loss from a crash between payment and delivery.
+    /// The maximum number of tokens that are paid for in one step. This limits how much the payer can lose if the process crashes after payment but before
+    /// delivery.
     /// </summary>
     public const int MaxBatchSize = 64;
 
@@ -132,7 +135,8 @@ internal sealed class TokenMeter(
     }
 
     /// <summary>
-    /// Pays for as many tokens as the balance covers. If it covers none, attempts to pay for one token so that the refusal reports the required amount.
+    /// Pays for as many tokens as the channel's balance covers. If the balance covers none, this method still tries to pay for one token, because the resulting
+    /// refusal states the required amount.
     /// </summary>
     private async Task<(Reply<IVoucherReply> Reply, int Count)> PayAsync(int count)
     {
@@ -155,8 +159,8 @@ internal sealed class TokenMeter(
         );
 
     /// <summary>
-    /// Returns the largest number of additional tokens, up to <paramref name="max"/>, that keeps the stream's cost within <paramref name="limit"/>. Cost is
-    /// monotonic, so this method uses a binary search.
+    /// Returns how many more tokens can be paid for without the stream's total cost exceeding <paramref name="limit"/>. The result is at most
+    /// <paramref name="max"/>. More tokens never cost less, so this method uses a binary search.
     /// </summary>
     private int CountAffordable(Amount limit, int max)
     {

@@ -4,8 +4,8 @@ using System.Text;
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
-/// Formats and parses the parameters of an HTTP authentication scheme (RFC 9110, section 11.2). As in mppx, characters that are not valid in a header are
-/// escaped as <c>\uXXXX</c> inside the quotes.
+/// Formats and parses the parameters of an HTTP authentication scheme (RFC 9110, section 11.2). Characters that are not valid in a header are escaped as
+/// <c>\uXXXX</c> inside the quotes, as the mppx library does.
 /// </summary>
 internal static class AuthParams
 {
@@ -156,7 +156,9 @@ internal static class AuthParams
         return position > start ? text[start..position] : throw new FormatException($"Expected a parameter name at position {start}.");
     }
 
-    /// <summary>Skips a <c>token68</c> value, which a scheme can use instead of parameters and which ends the challenge (RFC 9110, section 11.2).</summary>
+    /// <summary>
+    /// Skips a <c>token68</c> value (RFC 9110, section 11.2). A challenge can contain such a value instead of parameters, and the challenge ends after it.
+    /// </summary>
     private static void SkipToken68(string text, ref int position)
     {
         var end = position;

@@ -28,7 +28,7 @@ internal static class CanonicalJson
         return text.ToString();
     }
 
-    /// <summary>Serializes a value as canonical JSON in UTF-8 and encodes it as unpadded base64url, the format of MPP requests.</summary>
+    /// <summary>Serializes a value as canonical JSON in UTF-8 and encodes the result as unpadded base64url. MPP requests use this format.</summary>
     public static string ToBase64Url(JsonNode value) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(Write(value)));
 
     /// <summary>Parses a JSON object from padded or unpadded base64url. Returns null if the input is invalid.</summary>

@@ -41,10 +41,13 @@ internal static class EvmCharge
     /// <summary>Computes the authorization nonce for a challenge as the draft defines it: keccak256(id ‖ realm).</summary>
     public static byte[] ComputeNonce(string id, string realm) => Keccak256.Hash(Encoding.UTF8.GetBytes(id + realm));
 
-    /// <summary>Computes the authorization nonce that mppx 0.13 and later use: the keccak256 hash of the JSON array of the ID and realm.</summary>
+    /// <summary>
+    /// Computes the authorization nonce as version 0.13 and later of the mppx library do. The nonce is the keccak256 hash of a JSON array that contains the
+    /// challenge's ID and realm.
+    /// </summary>
     public static byte[] ComputeFramedNonce(string id, string realm) => Keccak256.Hash(Encoding.UTF8.GetBytes(CanonicalJson.Write(new JsonArray(id, realm))));
 
-    /// <summary>Returns whether a nonce matches a challenge under either nonce scheme.</summary>
+    /// <summary>Returns whether a nonce belongs to a challenge. Both the draft's formula and the mppx library's formula are accepted.</summary>
     public static bool IsNonceForChallenge(ReadOnlySpan<byte> nonce, MppChallenge challenge) =>
         nonce.SequenceEqual(ComputeNonce(challenge.Id, challenge.Realm)) || nonce.SequenceEqual(ComputeFramedNonce(challenge.Id, challenge.Realm));
 
@@ -62,7 +65,8 @@ internal static class EvmCharge
 internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadOnlyMemory<byte> Signature)
 {
     /// <summary>
-    /// Converts the authorization to JSON. If a type is specified (MPP), the result includes the type and signature. Otherwise (x402), both are omitted.
+    /// Converts the authorization to JSON. For MPP, pass a type, and the result includes that type and the signature. For x402, pass no type, and the result
+    /// includes neither.
     /// </summary>
     public JsonObject ToJson(string? type = null)
     {

@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
-/// A challenge of the <c>Payment</c> HTTP authentication scheme (draft-httpauth-payment), which specifies the amount, method and deadline of a payment. The
-/// members hold the raw wire values, so an echoed challenge can be compared byte for byte.
+/// A challenge of the <c>Payment</c> HTTP authentication scheme (draft-httpauth-payment). The challenge specifies the amount, method and deadline of a payment.
+/// Its values are kept exactly as they were sent, so that the copy that a client sends back can be compared byte for byte.
 /// </summary>
 /// <param name="Id">The challenge ID, which the payee derives from the other parameters.</param>
 /// <param name="Realm">The realm of the server that requests payment, such as <c>api.example.com</c>.</param>
@@ -21,7 +21,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
     /// <summary>A human-readable description of the payment.</summary>
     public string? Description { get; init; }
 
-    /// <summary>The RFC 9530 digest of the challenged request's body, in the form <c>sha-256=:…:</c>.</summary>
+    /// <summary>The RFC 9530 digest of the body of the request that requires payment, in the form <c>sha-256=:…:</c>.</summary>
     public string? Digest { get; init; }
 
     /// <summary>The expiry time of the challenge, in RFC 3339 format.</summary>
@@ -50,7 +50,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
     public static IReadOnlyList<MppChallenge> ReadAll(IEnumerable<string> headers) =>
         [.. headers.SelectMany(header => AuthParams.Read(header, Scheme)).Select(FromParameters)];
 
-    /// <summary>Converts the challenge to the JSON that a credential echoes.</summary>
+    /// <summary>Converts the challenge to JSON, in the form in which a client includes it in a credential.</summary>
     public JsonObject ToJson()
     {
         var json = new JsonObject
@@ -72,7 +72,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
         return json;
     }
 
-    /// <summary>Parses the echoed challenge in a credential. Returns null if a member is missing or is not a string.</summary>
+    /// <summary>Parses the copy of the challenge that a credential contains. Returns null if a member is missing or is not a string.</summary>
     public static MppChallenge? FromJson(JsonObject json)
     {
         if (json.Any(member => member.Value is not JsonValue value || value.GetValueKind() != System.Text.Json.JsonValueKind.String))

@@ -29,7 +29,8 @@ internal enum SessionAction
 }
 
 /// <summary>
-/// A variant of the MPP session protocol: either the EVM session draft with the native escrow, or mppx's <c>sessionLegacy</c> with the legacy escrow.
+/// A variant of the MPP session protocol. One variant follows the EVM session draft and uses the chain's native escrow contract. The other follows
+/// <c>sessionLegacy</c> of the mppx library and uses the legacy escrow contract.
 /// </summary>
 /// <param name="Method">The MPP payment method.</param>
 /// <param name="Domain">The EIP-712 domain of the vouchers.</param>
@@ -70,8 +71,8 @@ internal sealed record SessionCredential(
 );
 
 /// <summary>
-/// Issues MPP session challenges and validates the credentials that clients return. Challenges do not expire, because a client reuses one for its entire
-/// session and the channel validates each voucher. This type is stateless and thread-safe.
+/// Issues MPP session challenges and validates the credentials that clients return. Challenges do not expire, because a client reuses one challenge for its
+/// entire session. This is safe because the channel validates each voucher. This type is stateless and thread-safe.
 /// </summary>
 internal sealed class SessionVerifier(
     PayOptions options,
@@ -87,7 +88,7 @@ internal sealed class SessionVerifier(
     /// <summary>Returns whether any configured chain has both a token in the specified currency and an escrow.</summary>
     public bool Accepts(Currency currency) => GetOffers(currency).Any();
 
-    /// <summary>Creates a new challenge for each supported chain and session profile.</summary>
+    /// <summary>Creates a new challenge for each combination of supported chain and MPP session variant.</summary>
     public IReadOnlyList<string> CreateChallenges(SessionRoute route)
     {
         var opaque = CanonicalJson.ToBase64Url(new JsonObject { ["nonce"] = Base64Url.EncodeToString(random(NonceSize)), ["resource"] = route.Path });

@@ -35,7 +35,7 @@ internal static class StreamEvents
     /// <summary>Formats the event that ends a stream with an error.</summary>
     public static string Error(string code, string message) => FormatEvent("error", new JsonObject { ["code"] = code, ["detail"] = message });
 
-    /// <summary>Creates a receipt with the payee's view of a channel's accepted and spent amounts.</summary>
+    /// <summary>Creates a receipt that states a channel's accepted and spent amounts, as the payee recorded them.</summary>
     /// <param name="credential">The credential that the receipt responds to.</param>
     /// <param name="accepted">The cumulative amount of the highest voucher.</param>
     /// <param name="spent">The part of the accepted amount that has been spent.</param>

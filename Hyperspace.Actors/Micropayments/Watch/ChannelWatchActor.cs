@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Watch;
 
 /// <summary>
-/// Polls every incoming on-chain channel, at startup and then periodically, and claims funds before the payer can withdraw them. The actor is stateless: the
-/// channel and chain actors hold the state, and all commands sent to them are idempotent.
+/// Polls every incoming on-chain channel, at startup and then periodically, and claims the earned funds before the payer can withdraw them. The actor keeps no
+/// state of its own. It relies on the channel actors and chain actors, and every command that it sends them is idempotent.
 /// </summary>
 internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
 {

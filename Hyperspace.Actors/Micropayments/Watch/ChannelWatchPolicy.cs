@@ -11,7 +11,7 @@ internal enum ChannelWatchAction
     /// <summary>No action is needed.</summary>
     None,
 
-    /// <summary>Claims the full accepted amount before the grace period ends, because the payer has requested a close.</summary>
+    /// <summary>The payer has asked to close the channel, so the full accepted amount must be claimed before the escrow's grace period ends.</summary>
     Close,
 
     /// <summary>Settles the channel, because the unsettled amount is large enough to justify a transaction.</summary>
@@ -42,8 +42,8 @@ internal sealed record ChannelWatchPolicy
         };
 
     /// <summary>
-    /// Creates the transaction that claims the highest voucher, or returns null if no voucher exceeds the settled amount. The same voucher always produces the
-    /// same intent.
+    /// Creates the command for a transaction that claims the highest voucher. Returns null if no voucher exceeds the settled amount. The command's ID is
+    /// derived from the voucher, so submitting it again does not create a second transaction.
     /// </summary>
     public static ChainCommands.Submit? CreateSettleCommand(HighestVoucher highest) =>
         highest is { OnChain: true, Voucher: { } voucher } && voucher.CumulativeMicro > highest.SettledMicro

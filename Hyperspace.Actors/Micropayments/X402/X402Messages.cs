@@ -112,7 +112,7 @@ internal sealed record X402Requirements(
     public override int GetHashCode() => HashCode.Combine(ChainId, Units, MaxTimeoutSeconds, Name);
 }
 
-/// <summary>The payment requirements of an x402 402 response.</summary>
+/// <summary>The payment requirements that a server sends in an HTTP 402 response under the x402 protocol.</summary>
 /// <param name="Url">The URL of the resource.</param>
 /// <param name="Description">A human-readable description of the resource.</param>
 /// <param name="Error">The reason that payment is required.</param>
@@ -145,7 +145,9 @@ internal sealed record X402PaymentRequired(string Url, string Description, strin
             )
             : null;
 
-    /// <summary>Creates the resource object that both the request and the response header use.</summary>
+    /// <summary>
+    /// Creates the JSON object that describes the resource being paid for. Both the server's payment requirements and the client's payment contain this object.
+    /// </summary>
     internal static JsonObject Resource(string url, string description) =>
         new()
         {
@@ -203,11 +205,12 @@ internal sealed record X402Payment(string? Url, X402Requirements Accepted, Signe
 /// <param name="Units">The amount, in token units.</param>
 internal sealed record X402Settled(ulong ChainId, ReadOnlyMemory<byte> Payer, ulong Units)
 {
-    /// <summary>The <see cref="ErrorReason"/> for a valid payment that was permanently refunded because the tool failed.</summary>
+    /// <summary>The <see cref="ErrorReason"/> value that means the payment was valid but was refunded because the tool failed. The refund is final.</summary>
     public const string ToolFailed = "tool_failed";
 
     /// <summary>
-    /// The reason that nothing was charged, or null if the payment was charged. Settlement happens later, so the response has no transaction hash.
+    /// The reason why nothing was charged, or null if the payment was charged. Even a charged payment has no transaction hash in the response, because it is
+    /// settled on chain later.
     /// </summary>
     public string? ErrorReason { get; init; }
 

@@ -39,12 +39,15 @@ internal static class X402Version1
         [324705682] = "skale-base-sepolia",
     };
 
-    /// <summary>Returns a chain's version 1 network name. A chain without one gets its version 2 identifier, which clients report as unknown.</summary>
+    /// <summary>
+    /// Returns the network name that x402 version 1 uses for a chain. If the chain has no such name, returns its version 2 identifier, which version 1 clients
+    /// report as an unknown network.
+    /// </summary>
     public static string GetNetworkName(ulong chainId) => NetworkNames.GetValueOrDefault(chainId, EvmText.FormatNetwork(chainId));
 
     /// <summary>
-    /// Adds the payment requirements to the body of a 402 response. Unnamed chains are omitted if any chain has a name, because one unknown network makes
-    /// clients reject all options.
+    /// Adds the payment requirements to the body of a 402 response. Clients reject all payment options if one of them has an unknown network. Chains without a
+    /// version 1 name are therefore omitted, unless no chain has such a name.
     /// </summary>
     public static void AddTo(JsonObject body, X402PaymentRequired required)
     {

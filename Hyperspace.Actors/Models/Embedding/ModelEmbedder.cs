@@ -22,7 +22,7 @@ internal static class ModelEmbedder
     public static string Truncate(string text) =>
         text.Length <= MaxTextLength ? text : text[..(char.IsHighSurrogate(text[MaxTextLength - 1]) ? MaxTextLength - 1 : MaxTextLength)];
 
-    /// <summary>Returns whether this machine can run a model. If not, <paramref name="reason"/> contains the reason and the remedy.</summary>
+    /// <summary>Returns whether this machine can run a model. If not, <paramref name="reason"/> explains why and how to fix the problem.</summary>
     public static bool CanRun(IEmbeddingModel model, out string reason)
     {
         reason = "";

@@ -17,7 +17,7 @@ internal static class OnnxLibrary
     private static readonly Lazy<(nint Handle, string Missing)> Loaded = new(Load);
 
     /// <summary>
-    /// Returns whether the library is available. If not, <paramref name="reason"/> contains the reason and the remedy. The lookup runs once per process.
+    /// Returns whether the library is available. If not, <paramref name="reason"/> explains why and how to fix the problem. The lookup runs once per process.
     /// </summary>
     public static bool IsAvailable(out string reason)
     {
@@ -26,8 +26,8 @@ internal static class OnnxLibrary
     }
 
     /// <summary>
-    /// Loads the library from a path, or from the system's search path if the path is null. On failure, returns 0 and sets <paramref name="reason"/> to the
-    /// reason and the remedy.
+    /// Loads the library from a path, or from the system's search path if the path is null. On failure, returns 0, and <paramref name="reason"/> explains the
+    /// problem and how to fix it.
     /// </summary>
     internal static nint LoadNativeLibrary(string? path, out string reason)
     {

@@ -65,7 +65,7 @@ internal sealed class OnnxTextModel : IDisposable
     }
 
     /// <summary>
-    /// Returns one vector per text: the model's own sentence embedding, or the mean of the token vectors if the model outputs one vector per token.
+    /// Returns one vector per text. If the model outputs a sentence embedding, that embedding is used. If it outputs one vector per token, their mean is used.
     /// </summary>
     /// <exception cref="ModelResponseException">Inference failed or the model's output has an unsupported type or shape.</exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>

@@ -18,7 +18,7 @@ internal sealed class TextEmbedder : IDisposable
         UnavailableReason = reason;
     }
 
-    /// <summary>The reason why this machine cannot run the model, with the remedy, or an empty string if the model can run.</summary>
+    /// <summary>A message that explains why this machine cannot run the model and how to fix that. The message is empty if the model can run.</summary>
     public string UnavailableReason { get; }
 
     /// <summary>The name under which the model's vectors are stored. Vectors stored under another name are ignored.</summary>

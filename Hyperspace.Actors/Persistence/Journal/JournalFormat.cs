@@ -6,8 +6,8 @@ using Google.Protobuf;
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// Maps a primitive's event and snapshot records to protobuf messages with versioned manifests, such as <c>session-begun:1</c>. Manifests are permanent: a
-/// changed record gets the next version, and the old version stays readable. This type does not need an ActorSystem.
+/// Maps a component's event and snapshot records to protobuf messages. Each record type has a versioned serializer manifest, such as <c>session-begun:1</c>. A
+/// manifest never changes its meaning: a changed record gets the next version, and the old version stays readable. This type does not need an ActorSystem.
 /// </summary>
 internal sealed class JournalFormat
 {

@@ -8,7 +8,9 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Persistence.Journal;
 
-/// <summary>The storage behind an actor system's journals: one store for each of the <see cref="Journals"/>, shared with that journal's snapshots.</summary>
+/// <summary>
+/// The storage behind an actor system's journals. Each journal listed in <see cref="Journals"/> has one store, which holds both its events and its snapshots.
+/// </summary>
 /// <typeparam name="TStore">The type of the store.</typeparam>
 internal sealed class JournalStores<TStore>(TStore payments, TStore defaultStore) : Setup
     where TStore : class, IDisposable

@@ -5,12 +5,15 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Persistence.Journal;
 
-/// <summary>A batch of events serialized for one journal write, with the serialization result of each atomic write.</summary>
+/// <summary>
+/// A batch of serialized events that are written to the journal together. For each of Akka's atomic writes in the batch, it also records whether serialization
+/// succeeded.
+/// </summary>
 /// <param name="Events">The events that were serialized successfully, in order, with their payloads.</param>
 /// <param name="Results">One entry per atomic write: null on success, or the exception that Akka reports to the persistent actor as a rejection.</param>
 internal sealed record JournalWriteBatch(IReadOnlyList<(IPersistentRepresentation Event, JournalPayload Payload)> Events, IImmutableList<Exception> Results)
 {
-    /// <summary>The paid call outcomes attached to the events.</summary>
+    /// <summary>The outcomes of paid calls that are attached to the events and must be stored with them.</summary>
     public IEnumerable<PaidOutcome> Outcomes => Events.SelectMany(e => e.Event.Payload is IHasPaidOutcomes ended ? ended.Outcomes : []);
 
     /// <summary>Serializes a batch of atomic writes. If one event cannot be serialized, its whole atomic write is rejected.</summary>

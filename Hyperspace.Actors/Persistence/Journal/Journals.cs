@@ -3,8 +3,9 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// The plugin ids of the journals and snapshot stores. Payments have a separate journal whose commits are flushed to disk before they are acknowledged (SQLite
-/// <c>synchronous=FULL</c>). The default journal (<c>NORMAL</c>) survives a process crash but may lose its latest commits in a power failure.
+/// The plugin ids of the journals and snapshot stores. Payments have a separate journal, which flushes each commit to disk before acknowledging it (SQLite
+/// <c>synchronous=FULL</c>). The default journal uses <c>synchronous=NORMAL</c>. It survives a process crash but may lose its latest commits in a power
+/// failure.
 /// </summary>
 public static class Journals
 {
@@ -24,7 +25,7 @@ public static class Journals
     public static string GetSnapshotPluginId(string journal) => journal == Payments ? PaymentsSnapshots : DefaultSnapshots;
 }
 
-/// <summary>Refusals for journal failures that several actors share.</summary>
+/// <summary>The refusals that several actors return when a journal write fails.</summary>
 internal static class JournalRefusals
 {
     /// <summary>The refusal for a command that could not be written to the payments journal.</summary>
@@ -35,7 +36,7 @@ internal static class JournalRefusals
         );
 }
 
-/// <summary>The ids of this project's Akka serializers. They are stored in journals and must never be reused.</summary>
+/// <summary>The ids of this project's Akka serializers. The ids are stored in journals and must never be reused.</summary>
 public static class SerializerIds
 {
     /// <summary>The Hyperion serializer for cluster-internal messages of known types.</summary>
@@ -50,7 +51,7 @@ public static class SerializerIds
     /// <summary>The serializer for tool registry events.</summary>
     public const int Tools = 5003;
 
-    /// <summary>The serializer for trajectory and playbook events.</summary>
+    /// <summary>The serializer for events about recorded runs and playbooks.</summary>
     public const int Learning = 5004;
 
     /// <summary>The serializer for chain transaction events.</summary>

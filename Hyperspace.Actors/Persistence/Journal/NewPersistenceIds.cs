@@ -4,8 +4,8 @@ using Akka.Actor;
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// Tracks persistence ids that this process has just generated. They cannot have events yet, so their actors skip recovery. Each id is used only once, and
-/// actors with any other id recover normally.
+/// Tracks persistence ids that this process has just generated. Such an id cannot have any events yet, so its actor can skip recovery. Recovery is skipped only
+/// once per id. Actors with any other id recover normally.
 /// </summary>
 /// <param name="isOnlyWriter">
 /// Whether this process is the only journal writer. False in a cluster, where another process may write under an id before its actor moves to this process.
@@ -18,7 +18,7 @@ internal sealed class NewPersistenceIds(bool isOnlyWriter) : IExtension
 
     public static NewPersistenceIds For(ActorSystem system) => system.WithExtension<NewPersistenceIds, Provider>();
 
-    /// <summary>Registers an id that was just generated with enough randomness to be unique.</summary>
+    /// <summary>Registers an id that was just generated. The id must contain enough randomness to be unique.</summary>
     public void Add(string persistenceId)
     {
         if (!isOnlyWriter)

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// A payments journal event with attached outcomes of paid calls. The outcomes are written in the same commit as the event but are not serialized as part of
-/// it.
+/// An event of the payments journal that has the outcomes of paid calls attached. The outcomes are written in the same commit as the event, but they are stored
+/// separately from the serialized event.
 /// </summary>
 internal interface IHasPaidOutcomes
 {
@@ -25,7 +25,8 @@ internal abstract record CallEnded : IHasPaidOutcomes
 }
 
 /// <summary>
-/// Limits on the outcomes of paid calls that are stored with the payments journal. Large outcomes have a separate quota so that they do not evict small ones.
+/// Limits on how many outcomes of paid calls are stored alongside the payments journal. Large outcomes have a separate quota so that they do not evict small
+/// ones.
 /// </summary>
 internal static class OutcomeLimits
 {
@@ -41,7 +42,9 @@ internal static class OutcomeLimits
     /// <summary>The time for which an outcome is stored. A caller that lost a response is expected to retry well within this time.</summary>
     public static readonly TimeSpan Retention = TimeSpan.FromDays(1);
 
-    /// <summary>The overhead added to the size of each outcome, which bounds the number of very small outcomes.</summary>
+    /// <summary>
+    /// The number of bytes added to the size of each outcome when it is counted against the quota. This limits how many very small outcomes can be stored.
+    /// </summary>
     internal const int RowOverheadBytes = 256;
 }
 

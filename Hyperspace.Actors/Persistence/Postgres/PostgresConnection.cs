@@ -7,14 +7,14 @@ namespace Hyperspace.Actors.Persistence.Postgres;
 /// <summary>Opens connections to a peer's PostgreSQL database and classifies their failures.</summary>
 internal static class PostgresConnection
 {
-    /// <summary>The application name of a cluster member's journal connections.</summary>
+    /// <summary>The PostgreSQL application name that a cluster member uses for its journal connections.</summary>
     public const string MemberApplicationName = "hyperspace member";
 
     private const int MaxPoolSize = 20;
 
     /// <summary>
-    /// Builds the Npgsql connection string. TCP keep-alives let the server detect a lost machine within 11 s and release its locks. Connections with the same
-    /// string share a pool.
+    /// Builds the Npgsql connection string. TCP keep-alives are enabled, so that the server detects a dead client machine within 11 s and releases that
+    /// client's locks. Connections with the same string share a pool.
     /// </summary>
     /// <param name="url">The URL of the database.</param>
     /// <param name="isPooled">Whether to use the connection pool. Pass false for a connection that holds a lock, so that closing it ends the session.</param>
@@ -113,7 +113,7 @@ internal static class PostgresConnection
             _ => false,
         };
 
-    /// <summary>Converts an exception to a <see cref="DatabaseException"/> whose message gives an operator the cause and the remedy.</summary>
+    /// <summary>Converts an exception to a <see cref="DatabaseException"/> whose message explains the cause to an operator and says how to fix it.</summary>
     public static DatabaseException ToDatabaseException(DatabaseUrl url, Exception e) =>
         new(
             e switch

@@ -9,7 +9,8 @@ using Hyperspace.Actors.Persistence.Journal;
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// The Akka.Persistence journal for PostgreSQL (ADR-0051). Deleting events leaves the last one as a tombstone, so that its sequence number is never reused.
+/// The Akka.Persistence journal for PostgreSQL (ADR-0051). When events are deleted, the last one is kept as a tombstone, so that its sequence number is never
+/// reused.
 /// </summary>
 internal sealed class PostgresJournal : AsyncWriteJournal
 {

@@ -4,8 +4,9 @@ using Npgsql;
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// Reads all events of a PostgreSQL journal in order of position. Several processes commit independently, so a position may be filled after later ones. When
-/// the reader finds a gap, it waits for in-flight writes to complete. Any gap that remains is permanent.
+/// Reads all events of a PostgreSQL journal in order of position. Several processes commit independently, so an event can become visible after events with
+/// higher positions. When the reader finds a gap in the positions, it waits for the writes in progress to complete. A gap that still exists after that will
+/// never be filled.
 /// </summary>
 internal sealed class PostgresJournalReader(string connection, string journal) : IJournalReader
 {
@@ -43,8 +44,8 @@ internal sealed class PostgresJournalReader(string connection, string journal) :
         Rows($"SELECT {Columns} FROM {_events} WHERE ordering > $1 AND ordering <= $2 ORDER BY ordering LIMIT $3", ordering, last, limit);
 
     /// <summary>
-    /// Waits for in-flight writes and returns the highest position. Uses an advisory lock because a table lock would also wait for a vacuum and block all
-    /// writers in the meantime.
+    /// Waits for the writes in progress to complete and returns the highest journal position. This method uses an advisory lock instead of a table lock. A
+    /// table lock would also have to wait for any running vacuum, and it would block all writers while waiting.
     /// </summary>
     private long WaitForWriters()
     {

@@ -6,7 +6,8 @@ using Npgsql;
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// Implements the journals and snapshot stores of <see cref="Journals"/> with PostgreSQL. The tables are created when the leader lease is acquired.
+/// Implements the journals and snapshot stores listed in <see cref="Journals"/> with PostgreSQL. The tables are created when a process becomes the peer's
+/// leader.
 /// </summary>
 internal static class PostgresJournals
 {

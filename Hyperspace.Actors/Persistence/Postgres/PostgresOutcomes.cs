@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// Stores the outcomes of paid calls with the payments journal in PostgreSQL. This is the counterpart of <see cref="Sqlite.SqliteOutcomes"/>.
+/// Stores the outcomes of paid calls in PostgreSQL, alongside the payments journal. This is the counterpart of <see cref="Sqlite.SqliteOutcomes"/>.
 /// </summary>
 internal static class PostgresOutcomes
 {
@@ -23,8 +23,8 @@ internal static class PostgresOutcomes
     private static readonly (string Insert, string Forget) Large = GetStatements("hyperspace.large_outcomes");
 
     /// <summary>
-    /// Returns the statements that store an outcome in the transaction of its event. Repeating them after an outage does not change the outcome that is read
-    /// back.
+    /// Returns the statements that store a call's outcome in the same transaction as its journal event. The statements are safe to repeat after a database
+    /// outage, because readers still get the same outcome.
     /// </summary>
     public static IEnumerable<PostgresWrite> CreateWrites(PaidOutcome outcome, DateTimeOffset now)
     {

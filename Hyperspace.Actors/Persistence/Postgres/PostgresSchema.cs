@@ -4,14 +4,14 @@ using Npgsql;
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// Creates and upgrades the tables of a peer's database, which are in their own schema. The journal and snapshot tables have the same columns as in
-/// Akka.Persistence.Sql.
+/// Creates and upgrades the tables of a peer's database. The tables are in a dedicated PostgreSQL schema. The journal and snapshot tables have the same columns
+/// as in Akka.Persistence.Sql.
 /// </summary>
 internal static class PostgresSchema
 {
     /// <summary>
-    /// The SQL that creates the store tables. A deleted row remains as a tombstone for a while, so that mirrors see the deletion. <c>purged</c> is the last
-    /// commit whose tombstones may have been removed.
+    /// The SQL that creates the tables for stores that are not event-sourced. A deleted row remains as a tombstone for a while, so that each process can apply
+    /// the deletion to its local copy. The <c>purged</c> column holds the number of the last commit whose tombstones may have been removed.
     /// </summary>
     private const string StoreTables = """
         CREATE TABLE hyperspace.store_writers (store text, writer uuid, change bigint NOT NULL, purged bigint NOT NULL, PRIMARY KEY (store, writer));
@@ -31,12 +31,12 @@ internal static class PostgresSchema
     public const long LeaderLockId = 0x6879_7065_7201;
 
     /// <summary>
-    /// The id of the advisory lock that every write holds in shared mode. A new leader takes it exclusively to wait for writes from earlier terms. A reader
-    /// takes it exclusively to wait until a gap in a journal is permanent.
+    /// The id of the advisory lock that every write holds in shared mode. A new leader takes the lock exclusively to wait for writes that began under earlier
+    /// leaders. A journal reader takes it exclusively to make sure that no write in progress can still fill a gap in the positions.
     /// </summary>
     public const long FencingLockId = 0x6879_7065_7202;
 
-    /// <summary>The SQLSTATE code of a write that was fenced off because it belongs to an earlier term.</summary>
+    /// <summary>The SQLSTATE code with which a write is rejected if it belongs to the term of an earlier leader.</summary>
     public const string FencedErrorCode = "HS001";
 
     private const int MaxAttempts = 12;
@@ -119,7 +119,8 @@ internal static class PostgresSchema
     public static string GetSnapshotTable(string journal) => $"hyperspace.{GetTablePrefix(journal)}snapshot";
 
     /// <summary>
-    /// Creates missing tables and applies this version's schema changes. Retries for a limited time while other sessions are reading the tables.
+    /// Creates missing tables and applies this version's schema changes. If other database sessions are reading the tables, this method retries for a limited
+    /// time.
     /// </summary>
     /// <exception cref="PostgresException">
     /// The tables stayed locked for too long (<see cref="PostgresErrorCodes.LockNotAvailable"/>), or the user lacks permission.

@@ -11,14 +11,14 @@ namespace Hyperspace.Actors.Persistence.Postgres;
 /// <param name="Parameters">The parameter values.</param>
 internal sealed record PostgresWrite(string Sql, string RetrySql, IReadOnlyList<object> Parameters)
 {
-    /// <summary>Creates a write whose statement is already idempotent.</summary>
+    /// <summary>Creates a write from an idempotent statement, which can be retried unchanged.</summary>
     public PostgresWrite(string sql, params IReadOnlyList<object> parameters)
         : this(sql, sql, parameters) { }
 }
 
 /// <summary>
-/// A process's writer for a PostgreSQL journal, which batches queued writes into one commit. During a short outage, such as a database restart, writes are
-/// retried without duplicating those that may already have been committed.
+/// Writes to a PostgreSQL journal on behalf of one process, and batches queued writes into one commit. During a short outage, such as a database restart,
+/// writes are retried. A retry never duplicates a write that was already committed.
 /// </summary>
 /// <param name="connectionString">The connection string from <see cref="PostgresConnection.BuildConnectionString"/>.</param>
 /// <param name="term">This process's term, from <see cref="DatabaseOptions.Term"/>.</param>

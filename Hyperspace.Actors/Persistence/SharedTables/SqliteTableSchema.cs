@@ -29,7 +29,10 @@ internal sealed record SqliteTableSchema(string Name, IReadOnlyList<string> Key,
         return new SqliteTableSchema(table, key.Count > 0 ? key : ["rowid"], values);
     }
 
-    /// <summary>Computes a row's id in the database by hashing its key. Keys can have any length, but PostgreSQL index entries cannot.</summary>
+    /// <summary>
+    /// Computes a row's id in the database by hashing the row's key. A hash is used because keys can have any length, whereas PostgreSQL limits the size of
+    /// index entries.
+    /// </summary>
     public static byte[] ComputeRowId(StoredRow row) => SHA256.HashData(ToKeyOnlyRow(row).ToByteArray());
 
     /// <summary>Returns a copy of a row that contains only the key columns.</summary>

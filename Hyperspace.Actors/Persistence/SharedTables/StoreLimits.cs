@@ -4,8 +4,8 @@ namespace Hyperspace.Actors.Persistence.SharedTables;
 internal static class StoreLimits
 {
     /// <summary>
-    /// The maximum number of outbox entries during a database outage. Above this limit the outbox is cleared, and all rows are rewritten when the database is
-    /// available again.
+    /// The maximum number of unsent changes that are queued in the outbox during a database outage. Above this limit, the outbox is cleared, and all rows are
+    /// written again when the database is back.
     /// </summary>
     public const int MaxOutboxEntries = 1_000_000;
 
@@ -15,7 +15,10 @@ internal static class StoreLimits
     /// <summary>The maximum total size of the rows in one statement, in bytes. The last row may exceed the limit.</summary>
     public const int MaxBatchBytes = 4 << 20;
 
-    /// <summary>The maximum number of rows that are reverted individually in the mirror of a killed process. With more rows, the mirror is rebuilt.</summary>
+    /// <summary>
+    /// The maximum number of unsent row changes that are undone one by one in a store's local copy after a process was killed. If there are more, the copy is
+    /// rebuilt from the database instead.
+    /// </summary>
     public const int MaxRevertedRows = 10_000;
 
     /// <summary>The time for which the keys of deleted rows are retained. A process that was offline for longer may have to read all rows again.</summary>

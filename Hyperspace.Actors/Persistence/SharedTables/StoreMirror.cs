@@ -15,8 +15,8 @@ internal readonly record struct StorePosition(Guid Writer, long Change);
 internal readonly record struct RowChange(StoredRow Row, bool IsDeleted);
 
 /// <summary>
-/// The local SQLite mirror of a <see cref="SharedStore"/>. It matches the database as of <see cref="Position"/>, except for the rows listed in its outbox,
-/// which were changed locally since then. This type is not thread-safe.
+/// The local SQLite copy of a <see cref="SharedStore"/>. The copy matches the peer's database as of <see cref="Position"/>, except for rows that were changed
+/// locally since then. Those rows are listed in an outbox table. This type is not thread-safe.
 /// </summary>
 internal sealed class StoreMirror : IDisposable
 {
@@ -44,7 +44,8 @@ internal sealed class StoreMirror : IDisposable
     }
 
     /// <summary>
-    /// The store position that this mirror reflects, or null if the file is not yet a mirror or was filled by a build with different columns.
+    /// The position in the store's commit history up to which this mirror matches the database. The value is null if the file is not a mirror yet, or if it was
+    /// written by a build whose tables have different columns.
     /// </summary>
     public StorePosition? Position
     {
@@ -79,7 +80,10 @@ internal sealed class StoreMirror : IDisposable
         }
     }
 
-    /// <summary>Returns the SQL that makes another connection to the file record its changes in the outbox, in the same transaction as the changes.</summary>
+    /// <summary>
+    /// Returns the SQL that enables change tracking on another connection to the file. That connection then records each change in the outbox, in the same
+    /// transaction as the change itself.
+    /// </summary>
     public string GetCaptureSql() =>
         // The SELECT reloads the schema on a connection that was opened before the outbox existed. A trigger would not reload it.
         "SELECT 1 FROM outbox LIMIT 0;"
@@ -105,7 +109,7 @@ internal sealed class StoreMirror : IDisposable
     public IEnumerable<RowChange> ReadAllRows() =>
         _tables.Values.SelectMany(table => ReadRows(table, $"SELECT {Join(table.Columns, (c, _) => c)}, 0 FROM {table.Name}"));
 
-    /// <summary>Reads the current state of each distinct row listed in the outbox after the given entry.</summary>
+    /// <summary>Finds the rows that the outbox lists after the given entry, and reads their current values. Each row is returned once.</summary>
     public IEnumerable<RowChange> ReadChangesAfter(long number) =>
         _tables.Values.SelectMany(table =>
             ReadRows(
@@ -153,7 +157,10 @@ internal sealed class StoreMirror : IDisposable
         }
     }
 
-    /// <summary>Records the mirror's position and trims the outbox. Call this method inside <see cref="BeginWrite"/>.</summary>
+    /// <summary>
+    /// Records the mirror's position and removes the outbox entries that were already sent to the database. Call this method inside a transaction started by
+    /// <see cref="BeginWrite"/>.
+    /// </summary>
     /// <param name="position">The new position, or null to mark the file as no longer a mirror.</param>
     /// <param name="sent">The number of the last outbox entry to remove.</param>
     public void SetPosition(StorePosition? position, long sent = long.MaxValue)
@@ -164,7 +171,7 @@ internal sealed class StoreMirror : IDisposable
             : _file.Execute("DELETE FROM replica");
     }
 
-    /// <summary>Records the mirror's position and trims the outbox in a new transaction.</summary>
+    /// <summary>In a new transaction, records the mirror's position and removes the outbox entries that were already sent to the database.</summary>
     public void CommitPosition(StorePosition? position, long sent = long.MaxValue)
     {
         using var writing = BeginWrite();
@@ -173,7 +180,8 @@ internal sealed class StoreMirror : IDisposable
     }
 
     /// <summary>
-    /// Records the mirror's position and trims the outbox in a new transaction. Returns false if the store holds the file's lock for more than 20 ms.
+    /// In a new transaction, records the mirror's position and removes the outbox entries that were already sent to the database. Returns false if another
+    /// connection keeps the file locked for more than 20 ms.
     /// </summary>
     public bool TryCommitPosition(StorePosition? position, long sent)
     {

@@ -7,7 +7,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
-/// <summary>Manages the mirror files of all of a peer's stores while this process is not the leader. This type is not thread-safe.</summary>
+/// <summary>Manages the local copies (mirrors) of all of a peer's stores while this process is not the leader. This type is not thread-safe.</summary>
 public sealed class StoreMirrorSet
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
@@ -20,7 +20,9 @@ public sealed class StoreMirrorSet
     internal StoreMirrorSet(IReadOnlyList<SharedStore> stores, string dataDirectory, Action<string> log) =>
         (_stores, _dataDirectory, _log) = (stores, dataDirectory, log);
 
-    /// <summary>Keeps the mirrors synchronized with the database, so that a failover has to read only the last second of changes.</summary>
+    /// <summary>
+    /// Keeps the local mirrors synchronized with the database. If this process becomes the leader, it then has to read only the last second of changes.
+    /// </summary>
     /// <param name="database">The database to follow.</param>
     /// <param name="stoppingToken">Stops following after the current read completes.</param>
     /// <param name="cancellationToken">Stops following immediately.</param>
@@ -54,7 +56,8 @@ public sealed class StoreMirrorSet
     }
 
     /// <summary>
-    /// Reads the latest changes and uploads the files of stores that are not yet in the database. Call this blocking method before the peer starts.
+    /// Applies the database's latest changes to the local mirrors. If a store is not in the database yet, uploads the contents of its local file. This method
+    /// blocks and must be called before the peer starts.
     /// </summary>
     /// <exception cref="DbException">The database is unavailable, or a file cannot be written.</exception>
     /// <exception cref="DatabaseException">A file is corrupt and the database has no copy of its rows.</exception>
@@ -65,8 +68,8 @@ public sealed class StoreMirrorSet
     }
 
     /// <summary>
-    /// Applies the database's latest changes to the mirrors, blocking until done. A file that is corrupt or may contain data missing from the database is first
-    /// moved aside.
+    /// Applies the database's latest changes to the local mirrors, and blocks until done. If a mirror file is corrupt or may contain data that the database
+    /// lacks, the file is renamed and a new mirror is built.
     /// </summary>
     /// <exception cref="DbException">The database is unavailable, or a file cannot be written.</exception>
     internal void CatchUp(DatabaseOptions database, CancellationToken cancellationToken)
@@ -93,7 +96,9 @@ public sealed class StoreMirrorSet
         }
     }
 
-    /// <summary>Marks the files as standalone stores instead of mirrors, because they were written while the peer had no database.</summary>
+    /// <summary>
+    /// Marks the local files as no longer being mirrors of the database. This is needed when the files were written while the peer had no database.
+    /// </summary>
     /// <exception cref="DatabaseException">A file is corrupt.</exception>
     public void Detach() => ForEachFile(_stores, (_, mirror) => mirror.CommitPosition(null));
 
@@ -132,8 +137,8 @@ public sealed class StoreMirrorSet
     }
 
     /// <summary>
-    /// Updates a store's mirror from the database. Returns null on success. Otherwise leaves the file unchanged and returns a phrase that describes its
-    /// problem.
+    /// Updates a store's local mirror from the database and returns null. If the mirror file cannot be used, leaves it unchanged and returns a phrase that
+    /// describes the problem.
     /// </summary>
     private string? Synchronize(SharedStore store, StoreRowTable table, CancellationToken cancellationToken)
     {

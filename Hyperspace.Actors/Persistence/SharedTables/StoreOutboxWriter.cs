@@ -7,8 +7,9 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
 /// <summary>
-/// Writes the commits in a <see cref="SharedStore"/>'s mirror to the peer's database: immediately if a caller is waiting, and otherwise five times a second.
-/// Each write covers a consistent snapshot of the mirror, so the database never contains a partial transaction. This type is thread-safe.
+/// Copies changes from the local SQLite file of a <see cref="SharedStore"/> to the peer's database. Changes are written immediately if a caller is waiting, and
+/// otherwise five times a second. Each write is taken from a consistent snapshot of the file, so the database never contains a partial transaction. This type
+/// is thread-safe.
 /// </summary>
 internal sealed class StoreOutboxWriter : IDisposable
 {
@@ -61,8 +62,8 @@ internal sealed class StoreOutboxWriter : IDisposable
         );
 
     /// <summary>
-    /// Synchronizes the mirror with the store and starts the writer. If the store is not yet in the database, it is created from the mirror. This method blocks
-    /// on the database.
+    /// Updates the local mirror from the database and starts the writer. If the store is not in the database yet, it is created there from the mirror. This
+    /// method blocks while it accesses the database.
     /// </summary>
     /// <exception cref="DatabaseException">The database is unavailable, or another process is the leader.</exception>
     /// <exception cref="SqliteException">The mirror file cannot be used.</exception>
@@ -95,11 +96,15 @@ internal sealed class StoreOutboxWriter : IDisposable
         return writer;
     }
 
-    /// <summary>Captures all changes that a connection to the mirror commits from now on. Call this method on every connection before it writes.</summary>
+    /// <summary>
+    /// Starts tracking the changes that a connection commits to the local mirror, so that they are copied to the database. Call this method on every connection
+    /// before it writes.
+    /// </summary>
     public void CaptureChanges(SqliteConnection connection) => connection.Execute(_captureSql);
 
     /// <summary>
-    /// Passes to the store the records that an older version acknowledged but did not include in its copy of the file, so that the store commits them.
+    /// Recovers records left by an older version of Hyperspace, which saved a copy of the store's whole file in the database. Records that it acknowledged
+    /// after its last copy are missing from that file. This method passes them to the store, which commits them.
     /// </summary>
     /// <exception cref="DbException">The database is unavailable.</exception>
     public void ReplayLateRecords(Action<IReadOnlyList<byte[]>> commit)
@@ -216,8 +221,8 @@ internal sealed class StoreOutboxWriter : IDisposable
     }
 
     /// <summary>
-    /// Verifies the position, trims the outbox and purges tombstones. Works in small steps, because callers waiting for an acknowledgment are blocked in the
-    /// meantime.
+    /// Checks that the database still contains the last write, removes sent entries from the outbox, and purges tombstones. The work is done in small steps,
+    /// because it delays callers that are waiting for their changes to be written.
     /// </summary>
     private void RunMaintenance(bool isLast)
     {
@@ -274,7 +279,7 @@ internal sealed class StoreOutboxWriter : IDisposable
         }
     }
 
-    /// <summary>Logs a warning, suppressing repeats until the warning changes or a write succeeds.</summary>
+    /// <summary>Logs a warning. The same warning is not logged again until a different warning occurs or a write succeeds.</summary>
     private void WarnOnce(string warning)
     {
         if (warning != _lastWarning)

@@ -8,8 +8,9 @@ using Npgsql;
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
 /// <summary>
-/// The rows of one store in the peer's database. Each commit locks its writer's entry to get its number, so numbers follow commit order and a reader never
-/// misses an earlier commit. All methods block on the database and propagate Npgsql exceptions.
+/// The rows of one store in the peer's database. Each commit takes its number from the writer's row in <c>store_writers</c> while holding a lock on that row.
+/// Numbers therefore follow commit order, so a reader that sees a commit also sees all earlier ones. All methods block while they access the database, and they
+/// propagate Npgsql exceptions.
 /// </summary>
 /// <param name="database">The database options, including this process's term.</param>
 /// <param name="store">The name of the store.</param>
@@ -80,8 +81,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
         });
 
     /// <summary>
-    /// Replaces the store's contents with the given rows under a new writer id, which forces all mirrors to be rebuilt. Also deletes any copy of the store's
-    /// file made by an older version.
+    /// Replaces the store's contents with the given rows. The rows are written under a new writer id, which forces every process to rebuild its local mirror.
+    /// Also deletes any copy of the store's file that an older version of Hyperspace saved in the database.
     /// </summary>
     public StorePosition Replace(IEnumerable<RowChange> rows) =>
         Commit(connection =>
@@ -96,7 +97,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
         });
 
     /// <summary>
-    /// Removes a batch of tombstones older than the given age. Returns false if there were none. A mirror that missed a removed tombstone is rebuilt.
+    /// Removes a batch of tombstones older than the given age. Returns false if there were none. If a tombstone is removed before a local mirror has applied
+    /// the deletion, that mirror is rebuilt.
     /// </summary>
     public bool Purge(Guid writer, TimeSpan age) =>
         Commit(connection =>
@@ -127,8 +129,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
     }
 
     /// <summary>
-    /// Synchronizes a mirror with the store in one SQLite transaction. Local changes that never reached the database are reverted, which is safe because they
-    /// were never acknowledged.
+    /// Updates a local mirror from the database in one SQLite transaction. Local changes that never reached the database are reverted. This is safe because
+    /// those changes were never acknowledged to a caller.
     /// </summary>
     /// <param name="mirror">The mirror to update.</param>
     /// <param name="onRow">Called for each row received. If it throws, the mirror is left unchanged.</param>
@@ -176,7 +178,10 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
         return latest;
     }
 
-    /// <summary>Returns the records that an older version acknowledged after it last copied the store's file, oldest first.</summary>
+    /// <summary>
+    /// Returns the records that an older version of Hyperspace acknowledged after it last copied the store's file to the database. The oldest record comes
+    /// first.
+    /// </summary>
     public IReadOnlyList<byte[]> ReadLateRecords()
     {
         using var connection = PostgresConnection.Open(database.Url);
@@ -184,8 +189,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
     }
 
     /// <summary>
-    /// Returns the latest position, whether <paramref name="from"/> is part of the store's history, and the last commit whose tombstones were purged. Returns
-    /// null if the store is not in the database.
+    /// Compares the position <paramref name="from"/> with the store's commit history. Returns the latest position, whether the history includes
+    /// <paramref name="from"/>, and the number of the last commit whose tombstones were purged. Returns null if the store is not in the database.
     /// </summary>
     private (StorePosition Latest, bool HasPassed, long Purged)? Compare(NpgsqlConnection connection, StorePosition from)
     {

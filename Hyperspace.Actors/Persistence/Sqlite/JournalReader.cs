@@ -4,9 +4,10 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// Reads all events of a SQLite journal in the order they were written, one page at a time. The plugin's query side is not used because it polls the file every
-/// second even when idle, serves only one journal per configuration, and fails at the first event written by a later version. SQLite assigns positions inside
-/// its single write transaction, so a new event never appears before a position that was already read. This type is not thread-safe.
+/// Reads all events of a SQLite journal in the order they were written, one page at a time. SQLite allows only one write transaction at a time, so a new event
+/// never appears before a position that was already read. The persistence plugin's own query API is not used, for three reasons. It polls the file every second
+/// even when idle, and it serves only one journal per configuration. It also fails at the first event that a later version of Hyperspace wrote. This type is
+/// not thread-safe.
 /// </summary>
 internal sealed class JournalReader : IJournalReader
 {

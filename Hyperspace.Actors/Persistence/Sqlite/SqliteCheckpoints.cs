@@ -3,18 +3,20 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// Checkpoints a file's write-ahead log in the background. By default SQLite checkpoints inside the commit that fills the log and syncs to disk twice; those
-/// commits were the slowest 1% of all calls. This type is not thread-safe.
+/// Checkpoints a SQLite file's write-ahead log in the background. By default, the commit that fills the log also runs the checkpoint, which syncs to disk
+/// twice. Those commits caused the slowest 1% of all calls. This type is not thread-safe.
 /// </summary>
 /// <param name="open">Opens a connection to the file.</param>
 internal sealed class SqliteCheckpoints(Func<SqliteStatements> open) : IDisposable
 {
-    /// <summary>The number of commits between two checkpoints. This is about 1,000 pages, which is SQLite's default.</summary>
+    /// <summary>
+    /// The number of commits between two checkpoints. That many commits write about 1,000 pages, which is SQLite's default checkpoint threshold.
+    /// </summary>
     public const int CommitsPerCheckpoint = 512;
 
     /// <summary>
-    /// The pragma for the writer's connection. The log resets only after it is fully checkpointed, which never happens under continuous writes, so the writer
-    /// checkpoints the remainder itself at 16 MiB.
+    /// The pragma that makes the writer run a checkpoint itself when the write-ahead log reaches 16 MiB. SQLite resets the log only after all of it has been
+    /// checkpointed. Background checkpoints never get that far while writes keep arriving, so the writer must checkpoint the rest.
     /// </summary>
     public const string WriterPragma = "PRAGMA wal_autocheckpoint=4096";
 

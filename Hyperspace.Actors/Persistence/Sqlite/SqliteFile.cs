@@ -2,7 +2,10 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
-/// <summary>Helpers for the SQLite files in a data directory whose content can be rebuilt: the ledger, the matrix, prices and other peers' records.</summary>
+/// <summary>
+/// Helpers for SQLite files whose content can be rebuilt. Such files hold the ledger, the capability search index (<c>matrix.db</c>), prices and other peers'
+/// records.
+/// </summary>
 internal static class SqliteFile
 {
     /// <summary>The path of an in-memory database, which is discarded when its connection closes.</summary>

@@ -9,9 +9,9 @@ using Hyperspace.Actors.Persistence.Journal;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// The Akka.Persistence journal for SQLite. It uses the tables of Akka.Persistence.Sql, which it replaced (ADR-0049). Deleting events leaves the last one as a
-/// tombstone, so that its sequence number is never reused. Because the newest row always remains, <c>ordering</c> increases without <c>AUTOINCREMENT</c>, which
-/// would write an extra page per commit.
+/// The Akka.Persistence journal for SQLite. It replaces Akka.Persistence.Sql and uses the same tables (ADR-0049). When events are deleted, the last one is kept
+/// as a tombstone, so that its sequence number is never reused. The table's newest row is therefore never removed, so the <c>ordering</c> column always
+/// increases. This avoids <c>AUTOINCREMENT</c>, which would write an extra page per commit.
 /// </summary>
 internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 {

@@ -15,14 +15,14 @@ internal static class SqliteJournals
     public const string PaymentsFile = "payments.db";
 
     /// <summary>
-    /// The number of seconds that a statement waits for another program's lock on the file before it fails. The value is short enough for the failure to arrive
-    /// before the caller times out, even if the write was queued behind another write.
+    /// The number of seconds that a statement waits for another program to unlock the file. After that, the statement fails. The wait is short so that the
+    /// caller sees this failure before its own timeout, even if its write was queued behind another one.
     /// </summary>
     public const int LockTimeoutSeconds = 4;
 
     /// <summary>
-    /// The pragma that sets SQLite's busy timeout, for a connection whose <c>Default Timeout</c> has the same value. SQLite's own backoff starts at 1 ms,
-    /// whereas the client library sleeps 150 ms between retries until its timeout.
+    /// The pragma that sets SQLite's busy timeout. Use it on a connection whose <c>Default Timeout</c> has the same value. With the pragma, SQLite itself
+    /// retries a locked file, starting after 1 ms. Without it, the client library would sleep 150 ms between retries.
     /// </summary>
     public static string BusyTimeoutPragma { get; } = $"PRAGMA busy_timeout={LockTimeoutSeconds * 1000}";
 

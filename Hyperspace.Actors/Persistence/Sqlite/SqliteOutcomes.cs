@@ -4,7 +4,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// Stores the outcomes of paid calls in the payments journal's file. Each row holds a running total of bytes, which is used to evict the oldest rows.
+/// Stores the outcomes of paid calls in the payments journal's file. Each row also holds the cumulative size of the outcomes written so far. That total
+/// determines which old rows to evict.
 /// </summary>
 internal static class SqliteOutcomes
 {
@@ -21,7 +22,7 @@ internal static class SqliteOutcomes
     private static readonly (string Insert, string Forget) Small = GetStatements("outcomes");
     private static readonly (string Insert, string Forget) Large = GetStatements("large_outcomes");
 
-    /// <summary>Stores an outcome in the transaction of its event.</summary>
+    /// <summary>Stores a call's outcome in the same transaction as its journal event.</summary>
     public static void Save(SqliteStatements file, PaidOutcome outcome, DateTimeOffset now)
     {
         var (bytes, isLarge) = (outcome.Content.Length + OutcomeLimits.RowOverheadBytes, outcome.Content.Length > OutcomeLimits.LargeThresholdBytes);

@@ -9,7 +9,10 @@ internal sealed class SqliteStatements(SqliteConnection connection) : IDisposabl
     private readonly Dictionary<string, SqliteWriteStatement> _writes = new(StringComparer.Ordinal);
     private SqliteTransaction? _transaction;
 
-    /// <summary>Begins a transaction for the cached statements. They cannot run in a transaction that was started directly on the connection.</summary>
+    /// <summary>
+    /// Begins a transaction for the cached statements. Always use this method, because cached statements cannot run in a transaction that was started directly
+    /// on the connection.
+    /// </summary>
     /// <param name="isDeferred">True for a read-only transaction, which does not block writers.</param>
     public SqliteTransaction BeginTransaction(bool isDeferred = false) => _transaction = connection.BeginTransaction(isDeferred);
 

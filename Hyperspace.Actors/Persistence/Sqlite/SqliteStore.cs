@@ -11,7 +11,10 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 /// <param name="time">The time provider that measures commit durations, or null to use the system clock.</param>
 internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = true, TimeProvider? time = null) : IDisposable
 {
-    /// <summary>The maximum duration of a synced commit that may run on the caller's thread. Slower commits would keep that thread from other work.</summary>
+    /// <summary>
+    /// The longest that a commit may take, including its flush to disk, for commits to run directly on the caller's thread. Slower commits would keep that
+    /// thread from doing other work.
+    /// </summary>
     public static readonly TimeSpan MaxInlineCommitDuration = TimeSpan.FromMilliseconds(1);
 
     private const int MaxWritesPerCommit = 512;

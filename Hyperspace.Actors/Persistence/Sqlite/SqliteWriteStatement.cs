@@ -5,8 +5,8 @@ using SQLitePCL;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// A prepared statement that returns no rows and runs through SQLite's native API. <see cref="SqliteCommand"/> looks up each parameter by name and creates a
-/// reader on every execution, which takes longer than inserting a journal row.
+/// A prepared statement that returns no rows and runs through SQLite's native API. It avoids the overhead of <see cref="SqliteCommand"/>, which looks up each
+/// parameter by name and creates a reader on every execution. That overhead takes longer than inserting a journal row.
 /// </summary>
 internal sealed class SqliteWriteStatement : IDisposable
 {

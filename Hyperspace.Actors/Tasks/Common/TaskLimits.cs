@@ -15,7 +15,7 @@ internal static class TaskLimits
     /// <summary>The maximum number of failed attempts before a step fails.</summary>
     public const int MaxTries = 3;
 
-    /// <summary>The maximum size of a plan and of an input, in UTF-8 bytes.</summary>
+    /// <summary>The maximum size of a task's plan or input, in UTF-8 bytes. The limit applies to each separately.</summary>
     public const int MaxInputBytes = 256 * 1024;
 
     /// <summary>The maximum size of a step's output, in UTF-8 bytes.</summary>

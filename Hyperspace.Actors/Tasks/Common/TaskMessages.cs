@@ -5,7 +5,7 @@ namespace Hyperspace.Actors.Tasks.Common;
 /// <summary>Internal messages that are sent to task actors.</summary>
 internal static class TaskMessages
 {
-    /// <summary>Resumes a task that a crash interrupted. No reply is sent.</summary>
+    /// <summary>A message that resumes a task that a crash interrupted. No reply is sent.</summary>
     public sealed record Resume(TaskId TaskId) : ITaskMessage;
 
     /// <summary>A worker's progress report for a step. No reply is sent.</summary>

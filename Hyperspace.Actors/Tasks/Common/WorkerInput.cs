@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks.Common;
 
 /// <summary>
-/// Identifies the caller and task that a work item belongs to. The worker's peer sets <paramref name="Peer"/> itself. All other values come from the caller and
-/// are untrusted.
+/// Identifies the caller and the task that a piece of work comes from. The value of <paramref name="Peer"/> can be trusted, because the receiving peer sets it.
+/// All other values come from the caller and are untrusted.
 /// </summary>
 /// <param name="Peer">The caller's peer id.</param>
 /// <param name="Id">The id of the work item.</param>
@@ -17,8 +17,9 @@ namespace Hyperspace.Actors.Tasks.Common;
 internal sealed record WorkOrigin(string Peer, string? Id = null, string? Task = null, string? Step = null, TaskLineage? Lineage = null);
 
 /// <summary>
-/// Builds the parameters for calling a tool as a worker: <c>message</c> holds text, <c>data</c> holds structured input, and <c>task</c> holds the origin. Each
-/// parameter is sent only if the tool accepts it. Locally served agents and A2A agents follow this convention.
+/// Builds the parameters for calling a tool that performs a step of a task. The <c>message</c> parameter holds text, <c>data</c> holds structured input, and
+/// <c>task</c> identifies the caller and its task. Each parameter is sent only if the tool accepts it. Agents that run on this peer and A2A agents both follow
+/// this convention.
 /// </summary>
 internal static class WorkerInput
 {
@@ -28,7 +29,7 @@ internal static class WorkerInput
     /// <summary>The name of the parameter that holds structured input.</summary>
     public const string Data = "data";
 
-    /// <summary>The name of the parameter that holds the task's origin and lineage.</summary>
+    /// <summary>The name of the parameter that identifies the caller, its task, and that task's ancestors.</summary>
     public const string Task = "task";
 
     private const string Lineage = "lineage";
@@ -39,7 +40,7 @@ internal static class WorkerInput
         RespectNullableAnnotations = true,
     };
 
-    /// <summary>The input schema of a locally served agent.</summary>
+    /// <summary>The input schema of the tool through which an agent on this peer receives tasks.</summary>
     public static readonly string Schema = """
         {"type":"object","properties":{
         "message":{"type":"string","description":"What is to be done."},
@@ -48,7 +49,7 @@ internal static class WorkerInput
         },"required":["message"]}
         """.ReplaceLineEndings("");
 
-    /// <summary>Returns whether a tool can be called as a worker, which requires a <c>message</c> parameter.</summary>
+    /// <summary>Returns whether a tool can be called to perform a step of a task. Such a tool must have a <c>message</c> parameter.</summary>
     public static bool IsSupportedBy(string inputSchema) => GetPropertyNames(inputSchema).Contains(Message);
 
     /// <summary>Builds the tool's parameters as JSON text.</summary>
@@ -73,17 +74,23 @@ internal static class WorkerInput
         return parameters.ToText();
     }
 
-    /// <summary>Serializes a lineage as the context of a worker's session, so that tasks run in that session join the same task tree.</summary>
+    /// <summary>
+    /// Serializes a task's ancestors and inherited limits (its lineage) for use as the context of a worker's session. Tasks that are started in that session
+    /// then belong to the same task tree.
+    /// </summary>
     public static string ToSessionContext(TaskLineage lineage) =>
         new JsonObject { [Lineage] = JsonSerializer.SerializeToNode(lineage, JsonOptions) }.ToJsonString();
 
-    /// <summary>Parses the lineage from a session's context. Returns <see cref="TaskLineage.None"/> if the context has no lineage.</summary>
+    /// <summary>
+    /// Parses a task's ancestors and inherited limits (its lineage) from a session's context. Returns <see cref="TaskLineage.None"/> if the context has no
+    /// lineage.
+    /// </summary>
     public static TaskLineage ParseLineage(string? context) =>
         context is not null && StrictJson.ParseNode(context) is JsonObject members && members[Lineage] is JsonObject lineage
             ? Read<TaskLineage>(lineage.ToJsonString()) ?? TaskLineage.None
             : TaskLineage.None;
 
-    /// <summary>Parses the origin that a caller supplied. Returns null if the origin is missing or malformed.</summary>
+    /// <summary>Parses the caller's description of the task that the work belongs to. Returns null if the description is missing or malformed.</summary>
     public static WorkOrigin? ParseOrigin(string? json) => json is null ? null : Read<WorkOrigin>(json);
 
     private static T? Read<T>(string json)

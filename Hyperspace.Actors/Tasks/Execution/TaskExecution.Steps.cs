@@ -16,14 +16,17 @@ internal sealed record StepRouted(ToolId? Worker, string Input, Amount? Price = 
 /// <content>Decides when steps are routed, called, retried and ended.</content>
 internal sealed partial record TaskExecution
 {
-    /// <summary>The time for which an unreachable worker retains its step, and for which a later attempt searches for a worker.</summary>
+    /// <summary>
+    /// How long a worker can be unreachable before its step may be given to another worker. This is also how long a retried step searches for a worker before
+    /// failing.
+    /// </summary>
     private static readonly TimeSpan WorkerLease = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan WorkerDiscoveryTimeout = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
 
-    /// <summary>The steps that are being routed or called, or are waiting for a retry. Empty once the task has ended.</summary>
+    /// <summary>The steps that are searching for a worker, calling a worker, or waiting for a retry. The collection is empty once the task has ended.</summary>
     private ImmutableDictionary<string, ActiveStep> ActiveSteps { get; init; } = ImmutableDictionary<string, ActiveStep>.Empty;
 
     private Amount Zero => Amount.Zero(State!.Begun.Budget.Currency);
@@ -77,13 +80,16 @@ internal sealed partial record TaskExecution
     public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now) =>
         FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
 
-    /// <summary>Fails the attempt of an unreachable worker if another worker is available. Otherwise renews the worker's lease.</summary>
+    /// <summary>
+    /// Handles the result of searching for a replacement for an unreachable worker. If another worker is available, the current attempt fails. Otherwise the
+    /// unreachable worker keeps the step, and its timeout starts again.
+    /// </summary>
     public TaskExecution OnReplacementRouted(TaskEffects.RouteReplacement search, Reply<StepRouted> route, DateTimeOffset now) =>
         FindActiveAttempt(search.Step.Step.Id, search.Step.Attempt) is not { } step ? this
         : route.Value?.Worker is { } other && other != step.Worker ? EndStep(step, search.LastResult with { End = StepOutcome.Failed }, now)
         : ScheduleRetry(step.Step.Id, ActiveSteps[step.Step.Id] with { UnreachableSince = now });
 
-    /// <summary>Repeats a step's call or worker search after its backoff.</summary>
+    /// <summary>Repeats a step's call, or its search for a worker, after the retry delay has passed.</summary>
     public TaskExecution OnRetryDue(string stepId) =>
         !ActiveSteps.TryGetValue(stepId, out var active) ? this
         : State!.GetStep(stepId) is { Status: WorkStatus.Working } running ? Call(running, active)
@@ -175,7 +181,7 @@ internal sealed partial record TaskExecution
 
         public string? Progress { get; init; }
 
-        /// <summary>The time since which no worker has been found for the step, or null if a worker was found.</summary>
+        /// <summary>The time at which the search for a worker first failed, or null if a worker was found.</summary>
         public DateTimeOffset? SearchingSince { get; init; }
 
         /// <summary>The time since which the worker has been unreachable, or null if it is reachable.</summary>

@@ -11,8 +11,9 @@ namespace Hyperspace.Actors.Tasks.Execution;
 internal sealed record TaskSettlement(Amount Spent, bool IsPrivate);
 
 /// <summary>
-/// The decisions of one task, without I/O. Combines the persisted <see cref="TaskState"/> with the in-memory state of funding, retries and settlement, which
-/// a restart resets. Each decision returns the next state and queues effects, which the caller collects with <see cref="TakeEffects"/>.
+/// The state machine that decides when to start, retry and end the steps of a task. It does no I/O. It combines the persisted <see cref="TaskState"/> with
+/// in-memory state about retries and about reserving and settling the budget. The in-memory state is lost on a restart. Each method returns the next state and
+/// queues the actions to perform, which the caller collects with <see cref="TakeEffects"/>.
 /// </summary>
 /// <param name="Id">The id of the task.</param>
 internal sealed partial record TaskExecution(TaskId Id)
@@ -27,7 +28,7 @@ internal sealed partial record TaskExecution(TaskId Id)
     /// <summary>The persisted state, or null if the task has not begun.</summary>
     public TaskState? State { get; private init; }
 
-    /// <summary>Whether the task has no work left, because it is settled or was never requested.</summary>
+    /// <summary>Whether the task has no work left, either because its final cost has been settled or because it was never requested.</summary>
     public bool IsIdle => State is null ? Funding != FundingPhase.Pending : State.Spent is not null;
 
     private FundingPhase Funding { get; init; }
@@ -38,7 +39,7 @@ internal sealed partial record TaskExecution(TaskId Id)
 
     private ImmutableList<ITaskEffect> Effects { get; init; } = [];
 
-    /// <summary>Returns the queued effects in execution order, and the state without them.</summary>
+    /// <summary>Returns the queued actions in the order in which they must be performed, and a copy of the state with an empty queue.</summary>
     public (TaskExecution Next, ImmutableList<ITaskEffect> Effects) TakeEffects() => (this with { Effects = [] }, Effects);
 
     /// <summary>Applies a persisted or recovered event.</summary>
@@ -47,7 +48,9 @@ internal sealed partial record TaskExecution(TaskId Id)
     /// <summary>Returns the view for callers, or null if the task has not begun.</summary>
     public TaskView? GetView() => State is null ? null : TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id)?.Progress);
 
-    /// <summary>Returns the outcome of the task's reservation in the paying session.</summary>
+    /// <summary>
+    /// Returns the task's payment status, which tells the paying session how much of the reserved budget the task spent, if that is known yet.
+    /// </summary>
     public PaymentStatus GetPaymentStatus(string reservationId) =>
         State?.Spent is { } spent
             ? new PaymentStatus(reservationId, PaymentOutcome.Accepted, spent)
@@ -67,7 +70,9 @@ internal sealed partial record TaskExecution(TaskId Id)
             _ => Emit(new TaskEffects.NotifyWaiters()),
         };
 
-    /// <summary>Handles a request to run the task. A repeated request joins the existing task, and a different request is refused.</summary>
+    /// <summary>
+    /// Handles a request to run the task. If the task already exists, an identical request gets the existing task, and a different request is refused.
+    /// </summary>
     public TaskExecution Run(TaskRequest request)
     {
         if (State is null)
@@ -85,7 +90,7 @@ internal sealed partial record TaskExecution(TaskId Id)
         return Emit(Funding == FundingPhase.Funded || State.Ended is not null ? new TaskEffects.ReplyToSender(null) : new TaskEffects.AddRunCaller());
     }
 
-    /// <summary>Validates a request whose budget is resolved.</summary>
+    /// <summary>Validates a request after its budget has been determined.</summary>
     public TaskExecution OnBudgetResolved(Reply<TaskRequest> request, DateTimeOffset now) =>
         (request.IsRefused ? request.Refusal : TaskValidation.Validate(request.Value)) is { } refusal
             ? (this with { Funding = FundingPhase.Unfunded }).Emit(new TaskEffects.ReplyToRunCallers(refusal)).CloseStaleListEntry(now)
@@ -99,7 +104,7 @@ internal sealed partial record TaskExecution(TaskId Id)
         return Fund(begun).Persist(begun);
     }
 
-    /// <summary>Handles the result of funding.</summary>
+    /// <summary>Handles the result of reserving the task's budget.</summary>
     /// <param name="refusal">The failure, or null if the budget is reserved.</param>
     /// <param name="hasRunCallers">Whether a caller is waiting for the result.</param>
     /// <param name="now">The current time.</param>
@@ -122,7 +127,7 @@ internal sealed partial record TaskExecution(TaskId Id)
         };
     }
 
-    /// <summary>Continues after the events of a write are persisted and applied.</summary>
+    /// <summary>Continues the task after a batch of events has been persisted and applied.</summary>
     public TaskExecution OnPersisted(TaskEffects.Persist write, DateTimeOffset now) =>
         (
             write.Events[^1] switch
@@ -136,7 +141,9 @@ internal sealed partial record TaskExecution(TaskId Id)
             }
         ).Continue(now);
 
-    /// <summary>Advances the task. Settles an ended task; otherwise funds the task and starts the steps that are ready.</summary>
+    /// <summary>
+    /// Advances the task. If the task has ended, settles its cost. Otherwise reserves its budget if necessary and starts the steps that are ready.
+    /// </summary>
     public TaskExecution Continue(DateTimeOffset now)
     {
         if (State!.Ended is not null)
@@ -170,7 +177,7 @@ internal sealed partial record TaskExecution(TaskId Id)
         return settlement is null ? next.Emit(new TaskEffects.ScheduleContinue(MaxBackoff)) : next.Persist(new TaskEvents.Settled(settlement.Spent));
     }
 
-    /// <summary>Closes the list entry of a task that is already settled or never began but is still listed as open.</summary>
+    /// <summary>Corrects the task list if it still shows this task as open, even though the task is already settled or never began.</summary>
     public TaskExecution CloseStaleListEntry(DateTimeOffset now) =>
         !IsIdle ? this
         : State is null ? Emit(new TaskEffects.CloseListEntry(new(Id, WorkStatus.Failed, now, [])))

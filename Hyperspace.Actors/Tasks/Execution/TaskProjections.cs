@@ -7,7 +7,9 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks.Execution;
 
-/// <summary>Projects a task's state into the view for callers, the trajectory that peers learn from, and the outcomes of its workers.</summary>
+/// <summary>
+/// Derives three things from a task's state: the view for callers, the recorded run that peers learn from, and the success counts of the task's workers.
+/// </summary>
 internal static class TaskProjections
 {
     /// <summary>Returns the view of a task that is sent to callers.</summary>
@@ -44,7 +46,8 @@ internal static class TaskProjections
         );
 
     /// <summary>
-    /// Returns the command that records a settled task as a trajectory, or null if the task has no type, is private, was canceled, or no worker ran a step.
+    /// Returns the command that records a settled task as a run to learn from. Returns null if the task has no type, is private or was canceled, or if no
+    /// worker ran any of its steps.
     /// </summary>
     public static TrajectoryCommands.Record? ToTrajectory(TaskState state) =>
         state is { Begun.Request: { TaskType: { } taskType, IsShared: true } request, Ended: { Status: not WorkStatus.Canceled } ended }
@@ -73,7 +76,9 @@ internal static class TaskProjections
             )
             : null;
 
-    /// <summary>Returns the runs and successes of each worker that was selected by task type.</summary>
+    /// <summary>
+    /// Returns the number of attempts and successes of each worker. Only steps that asked for a task type, rather than a specific tool, are counted.
+    /// </summary>
     public static IReadOnlyList<WorkerOutcome> ToWorkerOutcomes(TaskState state) =>
         [
             .. state

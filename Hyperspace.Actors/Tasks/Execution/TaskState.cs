@@ -37,13 +37,13 @@ internal sealed record StepState(
     /// <summary>The workers that failed this step and are avoided on retries.</summary>
     public ImmutableHashSet<ToolId> FailedWorkers { get; init; } = [];
 
-    /// <summary>The worker and the success flag of each attempt that was executed.</summary>
+    /// <summary>The attempts that were executed, each with its worker and whether it succeeded.</summary>
     public ImmutableList<(ToolId Worker, bool Ok)> Outcomes { get; init; } = [];
 }
 
 /// <summary>
-/// The immutable state of a task: its steps, their dependencies and its outcome. A task spends from its own session, whose budget is reserved in the paying
-/// session. A tree of tasks therefore never spends or reserves more than the root task's budget.
+/// The immutable state of a task: its steps, their dependencies and its outcome. Each task spends money only in a session of its own. That session's budget is
+/// reserved in the session that requested the task. A task and all its subtasks together can therefore never spend or reserve more than the root task's budget.
 /// </summary>
 internal sealed record TaskState
 {
@@ -101,7 +101,9 @@ internal sealed record TaskState
             _ => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
         };
 
-    /// <summary>Returns the steps that can start now. Returns no steps after a step has failed, because their cost would be wasted.</summary>
+    /// <summary>
+    /// Returns the steps that can start now. Once any step has failed, the result is empty, because money spent on further steps would be wasted.
+    /// </summary>
     public IEnumerable<StepState> GetReadySteps() =>
         Ended is not null || Steps.Exists(step => step.Status == WorkStatus.Failed)
             ? []
@@ -121,12 +123,13 @@ internal sealed record TaskState
     /// <summary>Returns the step with the given id.</summary>
     public StepState GetStep(string id) => Steps.Find(step => step.Step.Id == id) ?? throw new InvalidOperationException($"The plan has no step '{id}'.");
 
-    /// <summary>Returns the JSON text that a reference resolves to: a step's output or the task's input.</summary>
+    /// <summary>Returns the JSON text for a <c>$from</c> reference in a plan. The text is either a step's output or the task's input.</summary>
     public string GetStepOutput(string id) => id == StepInput.TaskInputId ? Begun.Request.Input : GetStep(id).Output ?? "null";
 
     /// <summary>
-    /// Returns the task's output as JSON text, or null if no step completed. For a completed task, this is the output of its final step, or an object keyed by
-    /// step id if there are several final steps. For any other task, this is an object with the output of every completed step.
+    /// Returns the task's output as JSON text, or null if no step completed. If the task completed and has one final step, the result is that step's output. If
+    /// it has several final steps, the result is an object with their outputs, keyed by step id. If the task did not complete, the result is an object with the
+    /// output of every completed step.
     /// </summary>
     public string? GetOutput()
     {

@@ -7,12 +7,12 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks.Execution;
 
-/// <summary>Validates task requests and derives the ids and lineage of subtasks.</summary>
+/// <summary>Validates task requests. Also computes the id, ancestors and inherited limits of each subtask.</summary>
 internal static class TaskValidation
 {
     private const int MaxContextBytes = 64 * 1024;
 
-    /// <summary>Returns the lineage that a task passes to its subtasks.</summary>
+    /// <summary>Returns the ancestors and inherited limits (the lineage) that a task passes to its subtasks.</summary>
     public static TaskLineage GetSubtaskLineage(TaskEvents.Begun begun)
     {
         var lineage = begun.Request.Lineage;

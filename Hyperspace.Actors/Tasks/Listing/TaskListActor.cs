@@ -14,7 +14,7 @@ namespace Hyperspace.Actors.Tasks.Listing;
 /// <summary>The messages exchanged between task actors and the task list.</summary>
 internal static class TaskListMessages
 {
-    /// <summary>Adds a task to the list before it begins. The reply is <see cref="Acknowledged"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>A message that adds a task to the list before the task begins. The reply is <see cref="Acknowledged"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Add(TaskListEvents.Listed Task);
 
     /// <summary>Marks a task as settled. The reply is <see cref="Acknowledged"/> or a <see cref="Refusal"/>.</summary>
@@ -26,7 +26,9 @@ internal static class TaskListMessages
     /// <summary>Cancels all open tasks of a session. No reply is sent.</summary>
     public sealed record CancelAll(SessionId SessionId);
 
-    /// <summary>Resumes all tasks that have not ended, and starts the list itself after a restart. No reply is sent.</summary>
+    /// <summary>
+    /// A message that resumes all tasks that have not ended. After a restart, this message also causes the task list's actor to start. No reply is sent.
+    /// </summary>
     public sealed record ResumeAll;
 
     /// <summary>Confirms that a change to the task list was persisted.</summary>
@@ -36,7 +38,7 @@ internal static class TaskListMessages
     public sealed record Workers(IReadOnlyDictionary<ToolId, WorkerStats> Records);
 }
 
-/// <summary>The singleton entity that persists this peer's task list and worker statistics, and resumes tasks that a crash interrupted.</summary>
+/// <summary>The singleton entity that persists this peer's task list and worker statistics. It also resumes tasks that a crash interrupted.</summary>
 internal sealed class TaskListActor : JournaledActor
 {
     /// <summary>The id of the singleton entity.</summary>

@@ -11,8 +11,8 @@ using Microsoft.Extensions.AI;
 namespace Hyperspace.Actors.Tasks.Plans;
 
 /// <summary>
-/// Uses the configured model to plan a task for the known workers. The model's output is validated like any other plan. If it is invalid, the model receives
-/// the error and one more attempt. The task is not started.
+/// Uses the configured language model to split a task into steps that the known workers can perform. The model's output is validated like any other plan. If
+/// the plan is invalid, the model is shown the error and gets one more attempt. Planning does not start the task.
 /// </summary>
 internal sealed class ModelPlanner(IChatClient model, TaskServices services) : IDisposable
 {

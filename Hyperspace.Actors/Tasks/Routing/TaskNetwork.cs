@@ -43,8 +43,9 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     }
 
     /// <summary>
-    /// Publishes an offer to all workers of a task type and returns the free workers that bid promptly. If the number of workers is unknown, the offer starts
-    /// with a low bid probability and raises it while no bids arrive.
+    /// Offers a task to all workers of its task type, and returns the available workers that reply with a bid in time. Each worker bids only with a certain
+    /// probability, which limits the number of bids. If the number of workers is unknown, the probability starts low, and the offer is repeated with a higher
+    /// probability until bids arrive.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="budget">The maximum price to pay.</param>
@@ -78,7 +79,9 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         }
     }
 
-    /// <summary>Accepts a peer's progress reports for a task until the returned object is disposed. Reports without a subscription are ignored.</summary>
+    /// <summary>
+    /// Starts accepting a peer's progress reports for a task. Dispose the returned object to stop. Reports that have no subscription are ignored.
+    /// </summary>
     public IDisposable SubscribeToProgress(TaskId task, string peer)
     {
         _progressSubscriptions.AddOrUpdate((task, peer), 1, (_, count) => count + 1);

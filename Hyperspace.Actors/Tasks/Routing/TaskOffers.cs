@@ -18,24 +18,29 @@ namespace Hyperspace.Actors.Tasks.Routing;
 /// <param name="WorkerCount">The number of workers that the caller knows of or assumes.</param>
 internal sealed record VerifiedOffer(PeerId Caller, string OfferId, string TaskType, Amount Budget, int WorkerCount);
 
-/// <summary>Signs and validates task offers, and computes the probability with which a free worker bids.</summary>
+/// <summary>
+/// Signs and validates task offers, which ask workers to bid for a task. Also computes the probability with which an available worker should bid.
+/// </summary>
 internal static class TaskOffers
 {
-    /// <summary>The target number of bids per offer, regardless of the number of workers. The best of this many bids is close to the best overall.</summary>
+    /// <summary>
+    /// The number of bids that an offer should receive, regardless of how many workers exist. With this many bids, the best bidder is likely to be almost as
+    /// good as the best of all workers.
+    /// </summary>
     public const int TargetBids = 16;
 
     private const int MaxBytes = 4 * 1024;
     private const int MaxIdLength = 64;
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
-    /// <summary>The record definition for the topics under <see cref="Topics.TasksPrefix"/>.</summary>
+    /// <summary>The validator and reader for the offers on topics with the prefix <see cref="Topics.TasksPrefix"/>.</summary>
     public static RecordTopic<VerifiedOffer> Topic { get; } = new(Read);
 
     /// <summary>Wraps an offer in a signed envelope.</summary>
     public static SignedEnvelope Seal(PeerIdentity identity, TaskOffer offer, HybridTime time) =>
         SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.TaskOffer, offer.ToByteArray(), time, Lifetime);
 
-    /// <summary>Returns the probability with which a free worker should bid so that an offer receives about <see cref="TargetBids"/> bids.</summary>
+    /// <summary>Returns the probability with which an available worker should bid, so that an offer receives about <see cref="TargetBids"/> bids.</summary>
     /// <param name="workerCount">The number of workers.</param>
     public static double GetBidProbability(int workerCount) => Math.Min(1, TargetBids / (double)Math.Max(1, workerCount));
 

@@ -4,8 +4,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tasks.Routing;
 
 /// <summary>
-/// Ranks workers by expected success rate. Runs observed by this peer count in full, and a worker's reputation acts as a prior worth 12 runs. New workers
-/// therefore get a chance, while self-promotion has no effect.
+/// Ranks workers by expected success rate. The estimate combines the runs that this peer observed with the worker's reputation, which counts as much as 12
+/// runs. New workers therefore get a chance. What a worker claims about itself has no effect.
 /// </summary>
 internal static class WorkerRanking
 {

@@ -14,10 +14,12 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tasks.Routing;
 
-/// <summary>Selects the worker for a step. Among the known free workers, the worker with the best record for the task type is chosen.</summary>
+/// <summary>
+/// Selects the worker for a step. Among the known workers that have spare capacity, the one with the best track record for the task type is chosen.
+/// </summary>
 internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
 {
-    /// <summary>The name prefix of tools that represent the agents of a task type.</summary>
+    /// <summary>The prefix that is added to a task type to form the name of the tool through which its agents are called.</summary>
     public const string NamePrefix = WorkerTags.TypePrefix;
 
     /// <summary>The tag that marks a tool as a worker.</summary>
@@ -34,7 +36,8 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
     public static string GetToolName(string taskType) => WorkerTags.TypePrefix + taskType;
 
     /// <summary>
-    /// Returns the best worker as a <see cref="DiscoveredTool"/>, or a <see cref="Refusal"/>. The refusal is RATE_LIMITED if workers exist but none is free.
+    /// Returns the best worker as a <see cref="DiscoveredTool"/>, or a <see cref="Refusal"/>. The refusal is RATE_LIMITED if workers exist but all of them are
+    /// busy.
     /// </summary>
     /// <param name="step">The step that needs a worker.</param>
     /// <param name="input">The step's input as JSON text.</param>

@@ -18,8 +18,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tasks.Workers;
 
 /// <summary>
-/// Manages the local agents that execute tasks. Each served task type is registered as a tool of this peer, so other peers discover, pay and rate it like any
-/// other tool. An agent that disconnects has one minute to reconnect and resume its tasks.
+/// Manages the local agents that execute tasks. Each task type that they serve is registered as a tool of this peer. Other peers can then discover it, pay for
+/// it and rate it like any other tool. An agent that disconnects has one minute to reconnect and resume its tasks.
 /// </summary>
 internal sealed class WorkersActor : HandlerActor, IWithTimers
 {
@@ -112,7 +112,8 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Bids on an offer if an agent is free and the offer covers its price. The bid is sent with a probability derived from the caller's worker count.
+    /// Bids on a task offer if an agent is available and the offered budget covers the agent's price. The bid is sent only with a certain probability. The more
+    /// workers the caller knows of, the lower that probability is.
     /// </summary>
     private void OnOffer(GossipReceived message)
     {
@@ -254,7 +255,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Cancels a work item. Work that an agent has started is charged, and work that has not started is refunded.</summary>
+    /// <summary>Cancels a work item. If an agent has already started the work, the caller is charged. Otherwise the caller is refunded.</summary>
     private void Cancel(Work? work)
     {
         if (work is not null)

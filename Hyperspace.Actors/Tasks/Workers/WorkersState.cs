@@ -32,7 +32,7 @@ internal sealed record WorkersState
     public Work? FindByCaller(string peer, string workId) =>
         WorkItems.Values.FirstOrDefault(work => work.Request.Peer == peer && work.Request.WorkId == workId);
 
-    /// <summary>The most recent cancellations, newest first. They are retained because a call can arrive after its cancellation.</summary>
+    /// <summary>The most recent cancellations, newest first. They are kept because a cancellation can arrive before the call that it cancels.</summary>
     public ImmutableList<WorkerCommands.Cancel> Canceled { get; init; } = [];
 
     /// <summary>Records that a caller canceled a work item.</summary>
@@ -52,7 +52,7 @@ internal sealed record WorkersState
             ? new Refusal(ErrorCodes.RateLimited, $"All agents that serve '{taskType}' on this peer are busy. Retry later, or use another peer.")
         : new Refusal(ErrorCodes.RateLimited, $"No agent that serves '{taskType}' is currently connected to this peer. Retry later, or use another peer.");
 
-    /// <summary>Returns the least loaded agent of a task type that has spare capacity, or null if there is no such agent.</summary>
+    /// <summary>Returns the least busy agent that serves a task type and has spare capacity, or null if there is no such agent.</summary>
     public Worker? FindFreeWorker(string taskType) =>
         Workers.Where(w => w.TaskType == taskType && GetLoad(w) < w.MaxConcurrency).OrderBy(GetLoad).FirstOrDefault();
 

@@ -14,12 +14,16 @@ internal sealed record A2aAgentError(int Code, string Message, bool IsReadable =
     /// <summary>Whether the server or its proxy is temporarily unavailable, so that a retry may succeed.</summary>
     public bool IsTransient => Code is 408 or 429 or 500 or 502 or 503 or 504;
 
-    /// <summary>Whether the agent does not support the request and therefore did no work. The agent uses another protocol version or does not stream.</summary>
+    /// <summary>
+    /// Whether the agent rejected the request as unsupported, and therefore did no work. This happens if the agent uses another protocol version or does not
+    /// support streaming.
+    /// </summary>
     public bool IsUnsupported => Code is -32601 or -32004 or -32009 or 404 or 405 or 501;
 }
 
 /// <summary>
-/// A response from an A2A agent: a message, a task, a task update or an error. Supports A2A 1.0 and 0.3 and requires only the fields that it uses.
+/// A response from an A2A agent: a message, a task, a task update or an error. Supports A2A 1.0 and 0.3. A missing field is tolerated unless this type needs
+/// it.
 /// </summary>
 /// <param name="Body">The message or task. Undefined if the response is an error.</param>
 /// <param name="Error">The error, or null if the request succeeded.</param>

@@ -11,8 +11,8 @@ using Hyperspace.Actors.Tools.Runners;
 namespace Hyperspace.Actors.Tools.A2a;
 
 /// <summary>
-/// A client for one agent that uses A2A 1.0 or 0.3. Responses are limited in size, and agent errors are returned as values. ADR-0042 explains why no package is
-/// used.
+/// A client that calls one agent over A2A 1.0 or 0.3. Responses are limited in size, and the agent's errors are returned instead of thrown. ADR-0042 explains
+/// why no existing A2A library is used.
 /// </summary>
 /// <param name="http">The HTTP client that sends the requests.</param>
 /// <param name="agent">The agent's endpoint and protocol.</param>

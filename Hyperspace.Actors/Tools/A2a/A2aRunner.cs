@@ -152,7 +152,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         return last;
     }
 
-    /// <summary>Polls the task until it reaches a terminal or interrupted state and its complete content is available.</summary>
+    /// <summary>Polls the task until it has ended or was interrupted (for example, to ask for input), and its complete content is available.</summary>
     private async Task<A2aAgentResponse> PollUntilFinishedAsync(
         A2aClient client,
         A2aAgentResponse response,

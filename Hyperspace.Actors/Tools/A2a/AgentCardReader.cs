@@ -7,7 +7,10 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
-/// <summary>An agent announcement together with the result of reading its card. The registry decides whether to register the agent.</summary>
+/// <summary>
+/// A request to announce an A2A agent, together with the result of reading the agent's card. The tool registry uses this result to decide whether to register
+/// the agent.
+/// </summary>
 /// <param name="Command">The original announcement.</param>
 /// <param name="Json">The card's JSON, unmodified.</param>
 /// <param name="Profile">The parsed card, or null if the card was rejected.</param>
@@ -37,7 +40,10 @@ internal sealed record AgentCardReadResult(ToolCommands.AnnounceAgent Command, s
     }
 }
 
-/// <summary>Reads the agent card of an announcement, either inline or from its URL. Follows no redirects and enforces the maximum card size.</summary>
+/// <summary>
+/// Reads the card of an A2A agent that is being announced. The card is either included in the request or fetched from a URL. Redirects are not followed, and
+/// the card's size is limited.
+/// </summary>
 /// <param name="http">The HTTP clients for agents.</param>
 internal sealed class AgentCardReader(A2aHttpClients http)
 {
@@ -45,7 +51,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
     private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(15);
     private static readonly Dictionary<string, string> NoHeaders = [];
 
-    /// <summary>Reads an announcement's card. The result contains either the card or a refusal.</summary>
+    /// <summary>Reads the card of the agent that is being announced. The result contains either the card or a refusal.</summary>
     public async Task<AgentCardReadResult> ReadAsync(ToolCommands.AnnounceAgent command)
     {
         if (!Uri.TryCreate(command.Card.Trim(), UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
@@ -161,7 +167,10 @@ internal sealed class AgentCardReader(A2aHttpClients http)
         }
     }
 
-    /// <summary>Sends a GET request and reports whether the server has a public address. Addresses in a response from a public server are untrusted.</summary>
+    /// <summary>
+    /// Sends a GET request. Returns the response and whether the server has a public address. If it does, any addresses in the response must be treated as
+    /// untrusted.
+    /// </summary>
     private async Task<(HttpResponseMessage Response, bool IsForeign)> SendAsync(
         Uri url,
         IReadOnlyDictionary<string, string> headers,

@@ -7,7 +7,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Common;
 
-/// <summary>The services required to serve a tool call. Every process of a peer has them.</summary>
+/// <summary>The services required to serve a tool call. These services are available in every process of a peer.</summary>
 internal record ProviderServices(PeerIdentity Identity, PeerOptions Options, HybridClock Clock, TimeProvider Time);
 
 /// <summary>The peer services that the tool actors depend on.</summary>

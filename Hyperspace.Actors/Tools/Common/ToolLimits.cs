@@ -3,19 +3,26 @@ namespace Hyperspace.Actors.Tools.Common;
 /// <summary>Limits on the resources that tools and their callers can use on this peer.</summary>
 internal static class ToolLimits
 {
-    /// <summary>The maximum number of concurrent paid runs for other peers. A run can outlive its call, so the call limits do not bound runs.</summary>
+    /// <summary>
+    /// The maximum number of paid tool runs for other peers at one time. A tool can keep running after its RPC call has ended, so limiting the number of calls
+    /// is not enough.
+    /// </summary>
     public const int MaxPaidRuns = 1024;
 
     /// <summary>The maximum duration of a tool run, regardless of the caller's deadline.</summary>
     public static readonly TimeSpan MaxRunDuration = TimeSpan.FromMinutes(10);
 
-    /// <summary>The maximum run duration of a tool that is backed by an agent. The caller polls for the result.</summary>
+    /// <summary>The maximum run duration of a tool whose work is done by a connected agent. The caller polls for the result.</summary>
     public static readonly TimeSpan MaxAgentRunDuration = TimeSpan.FromDays(1);
 
-    /// <summary>The maximum number of streams that this peer serves concurrently. Each stream holds a running tool and a queue.</summary>
+    /// <summary>
+    /// The maximum number of streaming calls that this peer serves concurrently. Each call keeps a tool running and has its own queue of tokens.
+    /// </summary>
     public const int MaxStreams = 256;
 
-    /// <summary>The maximum number of tokens that a tool can produce ahead of delivery. These tokens are wasted if the reader disconnects.</summary>
+    /// <summary>
+    /// The maximum number of tokens that a streaming tool can produce before they are sent to the caller. These tokens are wasted if the caller disconnects.
+    /// </summary>
     public const int MaxBufferedTokens = 256;
 
     /// <summary>The time that a stream waits for its next voucher. The tool is paused during the wait.</summary>
@@ -28,13 +35,14 @@ internal static class ToolLimits
     public const int MaxParametersLength = 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of tools that this peer offers, which is the capacity of one capability record. The same limit applies separately to described skills
-    /// and agents.
+    /// The maximum number of tools that this peer offers. This is the number that fits in the record that advertises them. Advertised skills and agents have a
+    /// separate limit of the same size.
     /// </summary>
     public const int MaxTools = 512;
 
     /// <summary>
-    /// The maximum size of an A2A agent card, in bytes. Other peers cache many cards and fetch those that do not fit in this peer's capability record.
+    /// The maximum size of an A2A agent card, in bytes. Cards are limited because other peers cache many of them. If a card does not fit in this peer's
+    /// capability record, other peers fetch the card separately.
     /// </summary>
     public const int MaxCardBytes = 64 * 1024;
 
@@ -42,32 +50,35 @@ internal static class ToolLimits
     public const int MaxCalls = 2048;
 
     /// <summary>
-    /// The maximum number of concurrent free runs for other peers. The limit is lower than for paid runs, because free runs cost the caller nothing and
-    /// continue after it disconnects.
+    /// The maximum number of free tool runs for other peers at one time. The limit is lower than for paid runs, because a free run costs the caller nothing and
+    /// continues even if the caller disconnects.
     /// </summary>
     public const int MaxFreeRuns = 256;
 
     /// <summary>The maximum number of concurrent MCP server registrations. Each registration may download a package and start a process.</summary>
     public const int MaxMcpRegistrations = 8;
 
-    /// <summary>The time that an MCP server keeps running after its tools were listed but not registered. The next call usually registers the server.</summary>
+    /// <summary>
+    /// How long an MCP server keeps running after a client has listed its tools without registering any. The server is kept because the client usually
+    /// registers it next.
+    /// </summary>
     public static readonly TimeSpan UnregisteredMcpServerLifetime = TimeSpan.FromMinutes(5);
 
-    /// <summary>The maximum number of follower processes that run tools for the leader.</summary>
+    /// <summary>The maximum number of this peer's follower processes that can run tools for the leader process.</summary>
     public const int StandbyProcesses = 32;
 
     /// <summary>The maximum number of concurrent calls on one follower. Additional calls run on the leader.</summary>
     public const int StandbyCalls = 64;
 
     /// <summary>
-    /// The maximum size of a message between leader and follower, in bytes. A message is either a result or a call with its server's environment. Larger calls
-    /// run on the leader.
+    /// The maximum size of a message between the leader process and a follower process, in bytes. A message contains either a tool result, or a tool call with
+    /// the MCP server's environment variables. A call that exceeds this size runs on the leader instead.
     /// </summary>
     public const int StandbyFrameBytes = 8 * 1024 * 1024;
 
     /// <summary>The heartbeat timeout of a connection between leader and follower. Each side sends a heartbeat every 2 seconds.</summary>
     public static readonly TimeSpan StandbySilence = TimeSpan.FromSeconds(10);
 
-    /// <summary>The idle timeout of an MCP server on a follower.</summary>
+    /// <summary>How long an unused MCP server keeps running in a follower process.</summary>
     public static readonly TimeSpan StandbyServerIdle = TimeSpan.FromMinutes(10);
 }

@@ -3,12 +3,14 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>A cached capability record, with the time it was received and the discovery tier that first found it.</summary>
+/// <summary>
+/// A cached record of another peer's capabilities. Includes when the record was received and which source (such as the DHT or gossip) first provided it.
+/// </summary>
 internal sealed record CachedCapabilities(PeerCapabilities Record, string Tier, DateTimeOffset ReceivedAt, long LastUsed);
 
 /// <summary>
-/// An immutable LRU cache of other peers' capability records. A higher sequence number replaces a lower one. When the cache is full, the least recently used
-/// peer is evicted.
+/// An immutable LRU cache of other peers' capability records. A peer's record is replaced when one with a higher sequence number arrives. When the cache is
+/// full, the least recently used record is evicted.
 /// </summary>
 internal sealed record CapabilityCache(int Capacity)
 {
@@ -28,7 +30,8 @@ internal sealed record CapabilityCache(int Capacity)
     public CachedCapabilities? Find(PeerId peer) => _peers.GetValueOrDefault(peer);
 
     /// <summary>
-    /// Returns a cache that includes a verified record. A lower sequence number is ignored, and an equal one only refreshes the receive time.
+    /// Returns a cache that includes the given verified record. The record is ignored if its sequence number is lower than that of the cached record. If the
+    /// numbers are equal, only the receive time is updated.
     /// </summary>
     public CapabilityCache AddOrUpdate(PeerCapabilities record, string tier, DateTimeOffset now)
     {
@@ -63,8 +66,8 @@ internal sealed record CapabilityCache(int Capacity)
 }
 
 /// <summary>
-/// The thread-safe capability cache that a peer's components share. Signals waiters whenever a record arrives, and invokes <paramref name="onNewRecord"/> for
-/// each record that is newer than the cached record.
+/// The thread-safe cache of other peers' capability records, shared by all components of this peer. Components can wait for the next record to arrive. The
+/// cache invokes <paramref name="onNewRecord"/> for each record that is newer than the cached record.
 /// </summary>
 internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities>? onNewRecord = null)
 {

@@ -8,17 +8,20 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>Sends the capabilities of this peer and other peers to the matrix for searching. Other peers' capabilities expire with their records.</summary>
+/// <summary>
+/// Sends the capabilities of this peer and other peers to the search index (the matrix actor). Another peer's capabilities expire from the index when that
+/// peer's capability record expires.
+/// </summary>
 /// <param name="matrix">The matrix actor, or null if there is none.</param>
 /// <param name="self">This peer's id.</param>
 /// <param name="time">The time provider for expiration times.</param>
 internal sealed class CapabilityFeed(IActorRef? matrix, PeerId self, TimeProvider time)
 {
-    /// <summary>Updates the matrix after this peer's tools change. The update is not shared with other peers.</summary>
+    /// <summary>Updates the local search index after this peer's tools change. Nothing is sent to other peers.</summary>
     public void Own(ToolRegistryState tools, IEnumerable<RegisteredTool> local) =>
         Tell(self, tools.Tools.Values.Concat(local).Select(t => t.Definition).DistinctBy(t => t.Name), tools.Described.Values, DateTimeOffset.MaxValue);
 
-    /// <summary>Updates the matrix with a record received from another peer.</summary>
+    /// <summary>Updates the local search index with a capability record received from another peer.</summary>
     public void Others(PeerCapabilities record)
     {
         if (record.Peer != self)

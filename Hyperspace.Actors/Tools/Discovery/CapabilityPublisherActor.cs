@@ -11,16 +11,19 @@ namespace Hyperspace.Actors.Tools.Discovery;
 /// <summary>The messages that the capability publisher accepts.</summary>
 internal static class PublisherCommands
 {
-    /// <summary>Schedules a publication because the tools changed or a new peer connected.</summary>
+    /// <summary>A message that schedules publishing the capability record, because the tools changed or a new peer connected.</summary>
     public sealed record Publish;
 
-    /// <summary>Publishes the record on the parent topic in response to a matching query, unless a query was just answered.</summary>
+    /// <summary>
+    /// A message that answers another peer's query by publishing this peer's capability record on the topic <c>hyperspace/capabilities</c>. The message is
+    /// ignored if a query was just answered.
+    /// </summary>
     public sealed record Answer;
 }
 
 /// <summary>
-/// Publishes this peer's capability record to the DHT and its gossip topics, and announces its tags as DHT provider keys. Bursts of changes are debounced, and
-/// failed DHT writes are retried.
+/// Publishes this peer's capability record to the DHT and over gossip. Also announces this peer in the DHT as a provider for each of its tools' tags. Bursts of
+/// changes are debounced, and failed DHT writes are retried.
 /// </summary>
 internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 {
@@ -42,7 +45,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     private bool _routeAgain;
     private int _failures;
 
-    /// <summary>Creates the publisher for a full peer.</summary>
+    /// <summary>Creates the publisher. Only a peer that runs with the full profile has one.</summary>
     public CapabilityPublisherActor(PeerServices peer, OwnRecord own, IActorRef gossip)
     {
         _peer = peer;

@@ -57,7 +57,8 @@ internal static class CapabilityGossip
     public static RecordTopic<ReceivedCapabilities> Topic { get; } = new(Read);
 
     /// <summary>
-    /// Accepts a capability record on the parent topic or its author's topic, and a capability query on the parent topic. Rejects all other messages.
+    /// Validates and parses a gossip message. A capability record is accepted on <c>hyperspace/capabilities</c> or on the subtopic of the record's author. A
+    /// query is accepted only on <c>hyperspace/capabilities</c>. All other messages are rejected.
     /// </summary>
     public static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReceivedCapabilities? received)
     {

@@ -62,10 +62,13 @@ internal static class CapabilityRecords
         return text.StartsWith(KeyPrefix, StringComparison.Ordinal) && PeerId.TryParse(text[KeyPrefix.Length..], out var peer) ? peer : null;
     }
 
-    /// <summary>Returns the DHT multihash for the providers of a capability tag or tool name.</summary>
+    /// <summary>Returns the DHT key (a multihash) under which peers announce that they offer a given tag or tool name.</summary>
     public static byte[] GetProviderKey(string tag) => [0x12, 0x20, .. SHA256.HashData(Encoding.UTF8.GetBytes("hyperspace/cap/" + tag))];
 
-    /// <summary>Returns the tags to announce for a set of tools: their capabilities, their names, and their names without the bridge prefix.</summary>
+    /// <summary>
+    /// Returns the tags to announce in the DHT for a set of tools. The tags are each tool's capabilities, its full name, and its name without the MCP server
+    /// prefix.
+    /// </summary>
     public static IReadOnlyList<string> GetTags(IEnumerable<ToolDefinition> tools, int maxCount = 512) =>
         [
             .. tools
@@ -77,9 +80,10 @@ internal static class CapabilityRecords
         ];
 
     /// <summary>
-    /// Builds this peer's record. If the record would exceed <see cref="MaxBytes"/>, content is dropped until it fits. The longest agent cards go first; their
-    /// hashes remain, and this peer serves the cards on request. Next go the longest schemas, because the provider validates parameters anyway. Then skills and
-    /// agents are dropped, and finally whole tools in reverse alphabetical order.
+    /// Builds this peer's capability record. If the record would exceed <see cref="MaxBytes"/>, content is dropped until it fits. Agent cards are dropped
+    /// first, starting with the longest. Their hashes remain, and this peer serves the cards on request. Schemas are dropped next, also starting with the
+    /// longest. Callers can do without them, because this peer validates parameters anyway. Then skills and agents are dropped, and finally whole tools in
+    /// reverse alphabetical order.
     /// </summary>
     public static CapabilityRecord Build(
         PeerIdentity identity,

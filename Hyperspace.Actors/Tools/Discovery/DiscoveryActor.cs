@@ -12,8 +12,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Handles <see cref="ToolCommands.Discover"/>, caches gossiped capability records, and triggers the publisher when a gossiped query matches this peer's tools.
-/// Runs at most <see cref="MaxConcurrentDiscoveries"/> discoveries concurrently.
+/// Handles <see cref="ToolCommands.Discover"/> and caches the capability records that arrive over gossip. When another peer's query matches this peer's tools,
+/// the actor asks the publisher to answer. At most <see cref="MaxConcurrentDiscoveries"/> searches run concurrently.
 /// </summary>
 internal sealed class DiscoveryActor : HandlerActor
 {
@@ -31,7 +31,7 @@ internal sealed class DiscoveryActor : HandlerActor
     private readonly HashSet<string> _seenQueryIds = new(StringComparer.Ordinal);
     private int _running;
 
-    /// <summary>Creates the actor. The publisher is null on a light peer.</summary>
+    /// <summary>Creates the actor. The publisher is null if this peer runs with the light profile.</summary>
     public DiscoveryActor(
         ToolDiscovery discovery,
         OwnRecord localRecord,

@@ -8,7 +8,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>The names of the discovery tiers, in the order in which they are queried.</summary>
+/// <summary>The names of the sources (tiers) that a tool search queries, in the order in which they are queried.</summary>
 internal static class DiscoveryTiers
 {
     public const string Registry = "registry";
@@ -17,8 +17,8 @@ internal static class DiscoveryTiers
 }
 
 /// <summary>
-/// The state of one tool discovery. Results are added tier by tier, and each tool is attributed to the first tier that found it. The next tier is queried only
-/// while there are fewer good matches than the limit. This type does no I/O.
+/// The state of one tool search. The search queries its sources (tiers) one after another, and stops when it has as many good matches as the caller requested.
+/// Each tool is labeled with the first tier that found it. This type does no I/O.
 /// </summary>
 internal sealed class DiscoveryPlan
 {
@@ -44,7 +44,10 @@ internal sealed class DiscoveryPlan
     /// <summary>Whether the request has neither query words nor capabilities, and therefore matches every known tool.</summary>
     public bool MatchesAll => ToolRanking.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
 
-    /// <summary>Whether the tiers queried so far returned enough good matches. Weak matches do not count, because a later tier may have better tools.</summary>
+    /// <summary>
+    /// Whether the search has found enough good matches to stop. Weak matches do not count, because a source that has not been queried yet may have better
+    /// tools.
+    /// </summary>
     public bool IsSatisfied => GetEligibleMatches().Count(tool => MatchesAll || tool.Score >= GoodMatchScore) >= _command.Limit;
 
     /// <summary>Validates a discovery command and returns a plan or a refusal.</summary>
@@ -83,7 +86,8 @@ internal sealed class DiscoveryPlan
         };
 
     /// <summary>
-    /// Returns the tags to look up in the DHT: the requested capabilities and the query's words, both whole (as possible tool names) and split at hyphens.
+    /// Returns the tags to look up in the DHT. The tags are the requested capabilities and the words of the query. A hyphenated word is included both whole,
+    /// because it may be a tool name, and split into its parts.
     /// </summary>
     public IReadOnlyList<string> GetRoutingTags()
     {
@@ -99,7 +103,7 @@ internal sealed class DiscoveryPlan
         ];
     }
 
-    /// <summary>Adds the tools that a tier found. A tool that several tiers find is attributed to the first tier.</summary>
+    /// <summary>Adds the tools that one source (tier) found. A tool that was already found stays labeled with the earlier tier.</summary>
     public void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools)
     {
         var (peerId, reputation) = (provider.ToString(), _reputationOf(provider.ToString()));
@@ -110,7 +114,7 @@ internal sealed class DiscoveryPlan
         }
     }
 
-    /// <summary>The query for the matrix to score, or null if the query has no words.</summary>
+    /// <summary>The query to send to the search index (the matrix actor) for scoring, or null if the query has no words.</summary>
     public string? Query => ToolRanking.GetWords(_command.Query).Count > 0 ? _command.Query : null;
 
     /// <summary>The number of tools found, including tools that do not match.</summary>

@@ -11,7 +11,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>Executes a <see cref="DiscoveryPlan"/> by querying each tier in turn within its share of the timeout.</summary>
+/// <summary>Executes a <see cref="DiscoveryPlan"/> by querying each source of tools in turn. Each source gets a share of the timeout.</summary>
 internal sealed class ToolDiscovery(
     PeerServices peer,
     ToolCatalog catalog,

@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Ranks tools against a query deterministically, scanning each tool once. A tool's score measures either its coverage of the query's most distinctive words or
-/// its past success on similar queries. The matrix determines the order of the matching tools.
+/// Ranks tools against a query. The ranking is deterministic and scans each tool once. A tool is scored by how well it matches the query's rarest words, or by
+/// its past success on similar queries, whichever is higher. The order of the matching tools comes from the search index (the matrix actor).
 /// </summary>
 /// <param name="query">The search query.</param>
 /// <param name="capabilities">The requested tags. A tool must have at least one of them.</param>
@@ -32,8 +32,8 @@ internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilit
     private readonly Dictionary<ToolDefinition, double[]> _wordMatches = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>
-    /// Returns the matching tools, best first, with scores above 0 and up to 1. Ties are broken by reputation, then local tools first, then by id. If
-    /// capabilities are given, a tool must have at least one of them. Without a query or capabilities, all tools match.
+    /// Returns the matching tools, best first. Scores are greater than 0 and at most 1. Ties are broken by reputation, then in favor of local tools, then by
+    /// id. If capabilities are given, a tool must have at least one of them. Without a query or capabilities, all tools match.
     /// </summary>
     /// <param name="tools">The tools to rank.</param>
     /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>

@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Deduplicates tool runs by caller and request id, so that one payment never buys two runs. Concurrent calls with the same key share one run, which completes
-/// even if all callers disconnect. This type is thread-safe.
+/// Tracks running tool calls by caller and request id, so that one payment never runs a tool twice. Concurrent calls with the same caller and request id share
+/// one run. The run completes even if all callers disconnect. This type is thread-safe.
 /// </summary>
 /// <param name="results">The cache that stores the outcomes.</param>
 /// <param name="time">The time provider.</param>
@@ -31,7 +31,8 @@ internal sealed class InFlightToolRuns(
     public bool IsRunning(CallKey call) => _running.ContainsKey(call);
 
     /// <summary>
-    /// Returns the outcome of a request's run, starting the run unless it is in flight or finished. Returns null if the request id belongs to a different call.
+    /// Returns the outcome of running the tool for a request. The tool is started only if it is not already running or finished for that request. Returns null
+    /// if the request id was already used for a different call.
     /// </summary>
     /// <param name="call">The caller and request id.</param>
     /// <param name="fingerprint">The hash of the call's tool and parameters.</param>

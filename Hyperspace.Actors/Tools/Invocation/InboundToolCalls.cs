@@ -23,7 +23,10 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>Validates, runs and reports external calls to this peer's tools. Every transport uses these checks before it accepts a payment.</summary>
+/// <summary>
+/// Validates, runs and reports external calls to this peer's tools. The same checks run before a payment is accepted, whether the call arrives over RPC or
+/// HTTP.
+/// </summary>
 internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalog, Action<CallServed> report, CallLog log)
 {
     private const int MaxRequestBytes = 2 * 1024 * 1024;
@@ -66,8 +69,8 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     public static Refusal ShuttingDown { get; } = new(ErrorCodes.PeerUnreachable, "The peer is shutting down. Try again shortly.");
 
     /// <summary>
-    /// Waits until the tool registry is loaded, then counts a call as in flight until the returned object is disposed. Returns null if this peer is shutting
-    /// down.
+    /// Waits until the tool registry is loaded, then begins a call. The call counts as in flight until the returned object is disposed. Returns null if this
+    /// peer is shutting down.
     /// </summary>
     public async Task<IDisposable?> TryBeginAsync(CancellationToken cancellationToken)
     {
@@ -78,7 +81,10 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     /// <summary>Stops accepting calls and waits briefly for in-flight calls to finish.</summary>
     public Task StopAsync() => _inFlight.StopAsync(DrainTimeout, peer.Time);
 
-    /// <summary>Finds an offered tool and validates the streaming mode and parameters. Returns the tool or a refusal.</summary>
+    /// <summary>
+    /// Finds a tool that this peer offers and validates the call's parameters. Also checks that a streaming call targets a streaming tool, and vice versa.
+    /// Returns the tool or a refusal.
+    /// </summary>
     public (RegisteredTool? Tool, Refusal? Refusal) Find(string name, string parameters, bool streams)
     {
         if (peer.Options.Profile != PeerProfile.Full || !catalog.State.Tools.TryGetValue(name, out var tool))
@@ -215,7 +221,10 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
         return error;
     }
 
-    /// <summary>Checks the caller's agreed price before its voucher is examined. Returns a refusal if the tool's price differs, or null otherwise.</summary>
+    /// <summary>
+    /// Compares the tool's price with the price that the caller agreed to. This check runs before the voucher is examined. Returns a refusal if the prices
+    /// differ, or null otherwise.
+    /// </summary>
     public static Refusal? ValidateAgreedPrice(ToolDefinition tool, AgreedPrice? agreed) =>
         ToolDescriptors.MatchesAgreedPrice(tool, agreed)
             ? null

@@ -48,7 +48,8 @@ internal sealed class InvocationServices(
     public CapabilityStore Store => store;
 
     /// <summary>
-    /// Validates a remote tool's price against the call's maximum price or the last quote. Returns a refusal, or null if the price may be paid.
+    /// Checks a remote tool's price against the call's maximum price. If the call has no maximum, the limit is the price last quoted or paid for the tool.
+    /// Returns a refusal, or null if the price may be paid.
     /// </summary>
     /// <param name="provider">The tool's provider.</param>
     /// <param name="tool">The tool's name.</param>
@@ -57,7 +58,7 @@ internal sealed class InvocationServices(
     public Refusal? ValidatePrice(PeerId provider, string tool, ToolPrice price, ToolPrice? maxPrice) =>
         PriceLimits.Validate(price, maxPrice, maxPrice is null ? prices.Find(ToolValidation.CreateId(provider, tool)) : null);
 
-    /// <summary>Records a paid price as the tool's quote, so that later calls may pay the same price.</summary>
+    /// <summary>Records the price that was paid for a tool. Later calls that set no maximum price may pay up to this amount.</summary>
     public void RecordPaidPrice(PeerId provider, string tool, ToolPrice price)
     {
         var id = ToolValidation.CreateId(provider, tool);
@@ -74,7 +75,7 @@ internal sealed class InvocationServices(
     public Task<Reply<T>> AskSessionAsync<T>(ISessionMessage message)
         where T : class => AskAsync<ActorKeys.Sessions, T>(message, SessionTimeout, "Sessions are not available on this peer.");
 
-    /// <summary>Looks up an earlier call by its idempotency key, waiting until the session has its outcome.</summary>
+    /// <summary>Looks up an earlier call by its idempotency key. If that call is still running, waits until the session records its outcome.</summary>
     public async Task<Reply<IdempotencyLookupResult>> RecallAsync(SessionCommands.LookUpIdempotencyKey recall, TimeSpan timeout) =>
         await AskAsync<ActorKeys.Sessions, IdempotencyLookupResult>(
                 recall,

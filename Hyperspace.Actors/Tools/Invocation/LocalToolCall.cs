@@ -50,7 +50,10 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         }
     }
 
-    /// <summary>Returns the tool's configuration. A local-only tool reads from the caller's folder if the call specifies one.</summary>
+    /// <summary>
+    /// Returns the tool's configuration for this call. If the tool is available only to this peer's agents and the call specifies a folder, the tool is
+    /// configured to read that folder.
+    /// </summary>
     private string GetConfiguration(RegisteredTool tool)
     {
         var configuration = tool.Provider.Configuration;

@@ -50,14 +50,17 @@ internal sealed record RemoteCallAttempt(
     /// <summary>Whether the call was never sent, so that the provider neither ran the tool nor was paid.</summary>
     public bool IsUnsent { get; init; }
 
-    /// <summary>The outcome of the voucher sent with the call, as far as the response shows.</summary>
+    /// <summary>Whether the provider accepted or refused the call's voucher. The value is unknown if the response does not show either.</summary>
     public PaymentOutcome Payment =>
         Receipt is not null ? PaymentOutcome.Accepted
         : IsUnsent ? PaymentOutcome.Refused
         : Refused is { } refused && VoucherNotAcceptedCodes.Contains(refused.Code) ? PaymentOutcome.Refused
         : PaymentOutcome.Unknown;
 
-    /// <summary>Whether the provider served the call successfully, or null if the outcome does not reflect on the provider, as with a refused call.</summary>
+    /// <summary>
+    /// Whether the provider served the call successfully. Null if the attempt says nothing about the provider's reliability, for example because the call was
+    /// refused.
+    /// </summary>
     public bool? ProviderSucceeded =>
         this switch
         {
@@ -153,7 +156,8 @@ internal sealed record RemoteCallAttempt(
         };
 
     /// <summary>
-    /// Returns whether a receipt matches the voucher that was sent. The accepted amount may be higher, because later vouchers can be accepted before a retry.
+    /// Returns whether a receipt matches the voucher that was sent. The receipt's cumulative amount may exceed the voucher's, because the provider may have
+    /// accepted newer vouchers before this call was retried.
     /// </summary>
     private static bool MatchesVoucher(PaymentAccepted receipt, string requestId, Voucher sent) =>
         receipt.ChannelId.Equals(sent.ChannelId)

@@ -13,8 +13,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// A call to another peer's tool. For a priced tool, the price is reserved in the session and a voucher is sent with the call. If the price is not known in
-/// advance, it comes from the provider's payment challenge. The outcome of every voucher is reported to its channel.
+/// A call to another peer's tool. For a priced tool, the price is reserved in the session's budget and a voucher is sent with the call. If the price is not
+/// known in advance, it is taken from the provider's payment-required response. The payment channel is always informed of the voucher's outcome.
 /// </summary>
 internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, PeerId provider, string name)
     : ToolCall(services, command, requestId)
@@ -94,8 +94,8 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     }
 
     /// <summary>
-    /// Releases the reservation of an unpaid call that returned no outcome. The tool may have run, unless the provider refused the call or the call was never
-    /// sent.
+    /// Releases the budget reserved for a call that was not paid and returned no result. The call is recorded as possibly executed, unless the provider refused
+    /// it or it was never sent.
     /// </summary>
     private Task<Refusal> ReleaseFailedAttemptAsync(RemoteCallAttempt attempt)
     {
@@ -250,8 +250,8 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     }
 
     /// <summary>
-    /// Commits a paid call to the session. If the call failed without a refund, the payee is queried again later, because the refund may have been lost in
-    /// transit.
+    /// Records the cost and result of a paid call in the session. If the call failed and no refund arrived, the payee is queried again later, because the
+    /// refund may have been lost in transit.
     /// </summary>
     private async Task<InvocationResult> CommitPaidAsync(RemoteCallAttempt attempt, PaymentStatus payment)
     {
@@ -262,7 +262,10 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         return committed with { Refunded = refundedAmount };
     }
 
-    /// <summary>Reads the provider's current terms so that the payment can be retried, at most once per call. Returns null if a retry would not help.</summary>
+    /// <summary>
+    /// Fetches the provider's current price and payment terms so that the payment can be retried. The terms are fetched at most once per tool call. Returns
+    /// null if a retry would not help.
+    /// </summary>
     /// <param name="price">The price used in the failed attempt.</param>
     /// <param name="allowSamePrice">
     /// Whether a retry at the same price can succeed. True when the channel has learned of payments missing from its journal, for example after a restore from

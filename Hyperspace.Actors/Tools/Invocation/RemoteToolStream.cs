@@ -15,8 +15,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// A streaming call to another peer's tool, paid per token. The maximum cost is reserved in the session. When the stream ends, the cost that the provider
-/// reports is committed, clamped between the cost of the received tokens and the authorized amount.
+/// A streaming call to another peer's tool, paid per token. The maximum cost is reserved in the session's budget. When the stream ends, the session is charged
+/// the cost that the provider reports. The charge is never less than the cost of the received tokens, and never more than the vouchers authorized.
 /// </summary>
 internal sealed class RemoteToolStream(
     InvocationServices services,
@@ -288,8 +288,8 @@ internal sealed class RemoteToolStream(
     }
 
     /// <summary>
-    /// Reports the stream's outcome for the provider's reputation, unless the outcome does not reflect on the provider. A provider that was paid but sent no
-    /// tokens counts as failed.
+    /// Reports the stream's success or failure to the reputation actor. Nothing is reported if the outcome says nothing about the provider's reliability. If
+    /// the provider was paid but sent no tokens, the stream counts as a failure.
     /// </summary>
     private void ReportOutcome(Refusal? error, Amount cost, byte[]? receipt)
     {

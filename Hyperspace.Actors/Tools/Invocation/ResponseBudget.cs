@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Limits the total size of large responses in flight, so that callers that read slowly or not at all cannot exhaust this process's memory. Above the limit,
-/// new calls are refused before anything is run or paid. This type is thread-safe.
+/// Limits the total size of large responses that are still being sent. Without this limit, slow or stalled callers could exhaust this process's memory. While
+/// the limit is exceeded, new calls are refused before anything is run or paid. This type is thread-safe.
 /// </summary>
 internal sealed class ResponseBudget(long maxBytes = 256 * 1024 * 1024, long maxBytesPerCaller = 64 * 1024 * 1024)
 {
@@ -22,7 +22,7 @@ internal sealed class ResponseBudget(long maxBytes = 256 * 1024 * 1024, long max
         }
     }
 
-    /// <summary>Counts a response against the budget until the returned object is disposed. Returns null if the response is too small to track.</summary>
+    /// <summary>Counts a response toward the size limit until the returned object is disposed. Returns null if the response is too small to track.</summary>
     public IDisposable? Track(string caller, int bytes)
     {
         if (bytes < LargeThresholdBytes)

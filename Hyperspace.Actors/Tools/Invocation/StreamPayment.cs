@@ -11,8 +11,9 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Prepays one stream. Vouchers are sent while tokens arrive, so that no token waits for a round trip. Payment never exceeds the tokens-ahead window or the
-/// stream's maximum cost. Use an instance from one task only, and await its in-flight vouchers at the end.
+/// Pays in advance for the tokens of one streaming call. Vouchers are sent while earlier tokens are still arriving, so the stream does not pause for each
+/// payment. Only a limited number of tokens is prepaid at a time, and the total never exceeds the stream's maximum cost. Use an instance from one task only.
+/// When the stream ends, await the vouchers that are still in flight.
 /// </summary>
 /// <param name="services">The services that provide the channel and the network.</param>
 /// <param name="channelKey">The channel to pay from.</param>
@@ -65,7 +66,7 @@ internal sealed class StreamPayment(
         return signed;
     }
 
-    /// <summary>Signs and sends vouchers to keep the payment ahead of the received tokens.</summary>
+    /// <summary>Signs and sends vouchers that prepay the next tokens of the stream.</summary>
     public async Task PayAheadAsync(long received, CancellationToken cancellationToken)
     {
         var target = GetAffordableTokens(received + terms.TokensAhead);

@@ -7,8 +7,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Tracks the cumulative receipts that a payer receives for one stream. The receipt with the highest amount is used to rate the stream. Invalid and unrelated
-/// receipts are ignored. This type is thread-safe, because voucher replies and tokens arrive concurrently.
+/// Tracks the receipts that a payer receives for one stream. Each receipt states the total paid so far, and the highest one serves as proof of payment when the
+/// provider is rated. Invalid and unrelated receipts are ignored. This type is thread-safe, because replies to vouchers and tokens arrive concurrently.
 /// </summary>
 /// <param name="payee">The provider that is paid.</param>
 /// <param name="payer">The payer.</param>

@@ -25,8 +25,8 @@ internal abstract partial class ToolCall
             : "Retry with the same idempotencyKey to get the result. The call will not be run or charged again.";
 
     /// <summary>
-    /// Retrieves the result of the earlier call with id <see cref="RequestId"/> when this peer has not cached it. Returns an <see cref="InvocationResult"/>, or
-    /// a refusal if the result is unavailable.
+    /// Retrieves the result of the earlier call with id <see cref="RequestId"/>. Used when that result is not in this peer's cache. Returns an
+    /// <see cref="InvocationResult"/>, or a refusal if the result is unavailable.
     /// </summary>
     protected virtual Task<Reply<InvocationResult>> FetchEarlierResultAsync(IdempotencyLookupResult earlierCall, CancellationToken deadline) =>
         Task.FromResult<Reply<InvocationResult>>(AlreadyServed(earlierCall));
@@ -73,7 +73,7 @@ internal abstract partial class ToolCall
         };
     }
 
-    /// <summary>Stores the recovered result of an earlier call in the session, replacing its "lost" status.</summary>
+    /// <summary>Updates the session with the recovered result of an earlier call. Until now, the session had recorded that result as lost.</summary>
     protected async Task<InvocationResult> RestoreAsync(InvocationResult result)
     {
         var restore = new SessionCommands.RestoreResult(command.SessionId, command.IdempotencyKey!, CreateTraceStep(result), CacheResult(result));

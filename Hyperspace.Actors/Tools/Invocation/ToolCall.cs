@@ -13,8 +13,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// The base class for local and remote tool calls within a session. The reservation is always committed or released with a trace step that records time, cost
-/// and outcome, unless a payment's outcome is unknown.
+/// The base class for local and remote tool calls within a session. A call reserves part of the session's budget, and commits or releases that reservation when
+/// it ends. It also adds a trace step with its time, cost and outcome. The reservation stays open only while a payment's outcome is unknown.
 /// </summary>
 internal abstract partial class ToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId)
 {
@@ -32,7 +32,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
 
     protected ToolCommands.Invoke Command => command;
 
-    /// <summary>The call's request id, which also identifies its reservation and its payment.</summary>
+    /// <summary>The call's request id. The same id identifies the call's budget reservation and its payment.</summary>
     protected string RequestId { get; private set; } = requestId;
 
     /// <summary>The time at which the call started.</summary>
@@ -151,7 +151,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     }
 
     /// <summary>
-    /// Releases a reservation whose request timed out, because the session may still create it and nothing else would release it. Does not wait for the reply.
+    /// Releases a budget reservation after the request to create it has timed out. The session may still process that request, and the reservation would
+    /// otherwise never be released. This method does not wait for the session's reply.
     /// </summary>
     private Refusal AbandonReservation(Refusal timeoutRefusal)
     {
@@ -164,7 +165,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     protected async Task<Refusal> TraceAndRefuseAsync(Refusal refusal) =>
         await ReserveAsync(Amount.Zero(Currency.Usdc), channelKey: null).ConfigureAwait(false) ?? await ReleaseAsync(refusal).ConfigureAwait(false);
 
-    /// <summary>Releases the reservation and records a failed step.</summary>
+    /// <summary>Releases the call's budget reservation and records a failed step in the session's trace.</summary>
     /// <param name="refusal">The reason for the failure.</param>
     /// <param name="mayHaveRun">Whether the tool was called and its outcome is unknown. If true, the call's idempotency key remains in use.</param>
     protected async Task<Refusal> ReleaseAsync(Refusal refusal, bool mayHaveRun = false)
@@ -175,7 +176,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         return refusal;
     }
 
-    /// <summary>Commits the reservation with the call's result.</summary>
+    /// <summary>Commits the call's budget reservation and records the call's result in the session.</summary>
     /// <param name="run">The tool's result.</param>
     /// <param name="cost">The amount paid.</param>
     /// <param name="receipt">The payee's receipt.</param>
@@ -197,8 +198,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     }
 
     /// <summary>
-    /// Sends a commit or release to the session. A session that has restarted, for example after a failed write, has lost the reservations of free calls. In
-    /// that case, this method reserves again and retries.
+    /// Asks the session to commit or release the call's budget reservation. A session loses the reservations of free calls when it restarts, for example after
+    /// a failed write. In that case, this method creates the reservation again and retries.
     /// </summary>
     private async Task<Reply<SessionView>> CompleteReservationAsync(ISessionMessage end, bool isFree)
     {
@@ -232,8 +233,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     }
 
     /// <summary>
-    /// Finds a local tool with the requested streaming mode, validates the parameters, makes a zero-cost reservation and prepares the runner. Returns the tool,
-    /// or a refusal that is also recorded in the trace.
+    /// Prepares a call to a local tool. Finds the tool, which must be streaming or non-streaming as requested, and validates the parameters. Then reserves a
+    /// zero amount in the session and prepares the tool's runner. Returns the tool or a refusal. A refusal is also recorded in the session's trace.
     /// </summary>
     protected async Task<(RegisteredTool? Tool, Refusal? Refusal)> PrepareLocalToolAsync(string name, bool streams, CancellationToken deadline)
     {

@@ -6,8 +6,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Runs one <see cref="ToolCall"/> and replies to the caller no later than a short grace period after the deadline. After replying, the actor stays alive until
-/// any unknown payment outcome is resolved.
+/// Runs one <see cref="ToolCall"/> and replies to the caller. The reply is sent at the latest shortly after the deadline. If the outcome of the payment is
+/// still unknown at that point, the actor stays alive until it is resolved.
 /// </summary>
 internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
 {
@@ -61,8 +61,8 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Sends the first response to the caller and ignores later responses. The call invokes this method directly from any thread, which avoids the delay of a
-    /// mailbox hop.
+    /// Sends the first response to the caller and ignores later responses. This method is invoked directly from any thread, which is faster than sending a
+    /// message through this actor's mailbox.
     /// </summary>
     private void Respond(object value)
     {

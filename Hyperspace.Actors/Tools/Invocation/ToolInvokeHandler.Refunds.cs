@@ -29,7 +29,10 @@ internal sealed partial class ToolInvokeHandler
         }
     }
 
-    /// <summary>Returns the amount already paid for this request on its voucher's channel, or null if the request was not paid.</summary>
+    /// <summary>
+    /// Returns the amount already paid for this request, or null if the request was not paid. The amount is looked up in the channel that the request's voucher
+    /// names.
+    /// </summary>
     private async Task<Contracts.Money.Amount?> GetEarlierPaymentAsync(ToolInvocation request) =>
         request.Voucher is { ChannelId.Length: 32 }
         && registry.TryGet<ActorKeys.PayeeChannels>(out _)
@@ -53,8 +56,8 @@ internal sealed partial class ToolInvokeHandler
     }
 
     /// <summary>
-    /// Handles a paid call whose outcome is not stored. Returns a failure with a refund if the run was lost with an earlier process of this peer, or if the
-    /// call was already refunded. Returns null if the call was served or no refund is issued.
+    /// Handles a retry of a paid call whose outcome is not stored. Returns a failure with a refund if this peer's process exited while the tool was running, or
+    /// if the call was already refunded. Returns null if the call was served or no refund is issued.
     /// </summary>
     private async Task<ToolOutcome?> RefundLostCallAsync(PeerId caller, ToolInvocation request, SignedEnvelope receipt)
     {

@@ -32,7 +32,7 @@ internal sealed partial class ToolInvokeHandler(
 {
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>The paid runs in flight, including runs sold over HTTP.</summary>
+    /// <summary>The paid tool calls that are currently running, including calls paid for over HTTP.</summary>
     public InFlightToolRuns PaidRuns => paidRuns;
 
     /// <summary>Creates the handler for this process.</summary>
@@ -54,7 +54,10 @@ internal sealed partial class ToolInvokeHandler(
         void LogUnhandledException(Exception exception) => log.Error(exception, "Unhandled exception in a tool while serving an external call");
     }
 
-    /// <summary>Returns a refusal frame if the peer is shutting down or the response budget is exhausted, or null if the call can proceed.</summary>
+    /// <summary>
+    /// Checks whether a new call can be accepted. Returns a refusal frame if the peer is shutting down or too many large responses are still being sent.
+    /// Otherwise, returns null.
+    /// </summary>
     /// <param name="callScope">The result of <see cref="InboundToolCalls.TryBeginAsync"/>.</param>
     /// <param name="responseBudget">The budget for responses in flight.</param>
     /// <param name="caller">The caller's peer id.</param>

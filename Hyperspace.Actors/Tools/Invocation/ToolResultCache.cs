@@ -10,9 +10,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Caches the outcomes of served calls by caller and request id, so that a caller can retry after a broken connection. Small, large paid and large free
-/// outcomes use separate partitions, so large outcomes cannot evict small ones, and large free outcomes cannot evict paid ones. Each partition is bounded by
-/// count and size and evicts its oldest entry first. This type is thread-safe.
+/// Caches the outcomes of served calls by caller and request id, so that a caller can retry after a broken connection. The cache has three partitions: small
+/// outcomes, large outcomes of paid calls, and large outcomes of free calls. An outcome can evict entries only from its own partition. Each partition is
+/// bounded by count and size and evicts its oldest entry first. This type is thread-safe.
 /// </summary>
 /// <param name="paid">The outcomes of paid calls in the payments journal, or null to use memory only.</param>
 /// <param name="capacity">The maximum number of outcomes in each partition.</param>
@@ -35,7 +35,10 @@ internal sealed class ToolResultCache(
 
     private sealed record Entry(string Fingerprint, ToolOutcome Outcome, int Bytes);
 
-    /// <summary>Computes the hash of a call's tool and parameters. Reusing a request id with a different fingerprint is a conflict.</summary>
+    /// <summary>
+    /// Computes a call's fingerprint, which is the hash of its tool and parameters. A call that reuses a request id with a different fingerprint is rejected as
+    /// a conflict.
+    /// </summary>
     public static string ComputeFingerprint(string tool, string parameters) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{tool}\n{parameters}")));
 
@@ -44,8 +47,8 @@ internal sealed class ToolResultCache(
         new(call.Caller, call.RequestId, new KeptOutcome { Fingerprint = fingerprint, Outcome = outcome }.ToByteArray());
 
     /// <summary>
-    /// Looks up an outcome like <see cref="Find"/>, falling back to the payments journal, for example after a restart. This method may query the database, so
-    /// use it only for calls that were already paid.
+    /// Looks up an outcome in the cache, as <see cref="Find"/> does. If the outcome is not cached, for example after a restart, looks in the payments journal.
+    /// This method may query the database, so use it only for calls that were already paid.
     /// </summary>
     public async Task<(ToolOutcome? Outcome, bool IsConflict)> FindPaidAsync(CallKey call, string fingerprint)
     {

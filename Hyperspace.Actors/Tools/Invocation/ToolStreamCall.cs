@@ -20,7 +20,7 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
         requestId
     )
 {
-    /// <summary>The maximum number of tokens that a stream can prepay.</summary>
+    /// <summary>The maximum number of tokens that a caller can pay for before receiving them.</summary>
     public const int MaxTokensAhead = 10_000;
 
     private const int MaxTraceLength = 16 * 1024;

@@ -32,7 +32,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
 
     private readonly ConcurrentDictionary<(PeerId Caller, string RequestId), RunningStream> _running = new();
 
-    /// <summary>The state of a stream in flight: its payment channel, allowance and amount spent.</summary>
+    /// <summary>The state of a running stream: its payment channel, the amount that the payer allows it to spend, and the amount spent so far.</summary>
     private sealed class RunningStream(ToolDefinition tool, ChannelId channelId, StreamAllowance allowance)
     {
         private readonly Lock _gate = new();
@@ -45,7 +45,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
 
         public StreamAllowance Allowance => allowance;
 
-        /// <summary>The amount persisted as spent. Voucher handlers read this value while the stream updates it.</summary>
+        /// <summary>The amount spent on the stream so far, as persisted. Voucher handlers read this value concurrently while the stream updates it.</summary>
         public Amount Spent
         {
             get => new((ulong)Interlocked.Read(ref _spentMicro), tool.Price.Currency);
@@ -53,8 +53,8 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
         }
 
         /// <summary>
-        /// Returns whether a voucher reply should include a receipt, and restarts the receipt interval if so. The first receipt is due as soon as an amount has
-        /// been spent.
+        /// Returns whether the reply to a voucher should include a receipt. If so, restarts the interval until the next receipt. The first receipt is due as
+        /// soon as anything has been spent.
         /// </summary>
         public bool TryIssueReceipt(TimeProvider time)
         {
@@ -142,7 +142,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
         }
     }
 
-    /// <summary>Serves <c>tool.stream.pay</c>. Accepts the voucher, then raises the stream's allowance.</summary>
+    /// <summary>Serves <c>tool.stream.pay</c>. Accepts the voucher, then raises the amount that the stream may spend.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> PayAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var payment = InboundToolCalls.Parse(call.Payload, ToolStreamPayment.Parser, p => p.RequestId);

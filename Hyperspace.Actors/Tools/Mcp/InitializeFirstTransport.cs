@@ -6,9 +6,9 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// A transport that makes the MCP client start with <c>initialize</c> instead of <c>server/discover</c>. Some servers exit on <c>server/discover</c>. With a
-/// slow-starting server, that request also makes the client fall back to an older protocol revision, in which the same tool returns different results. See
-/// docs/decisions/ADR-0029-mcp-initialize-first.md.
+/// A transport that makes the MCP client start with <c>initialize</c> instead of <c>server/discover</c>. Some servers exit when they receive
+/// <c>server/discover</c>. In addition, if a server is slow to answer <c>server/discover</c>, the client falls back to an older protocol revision. The same
+/// tool can return different results under that revision. See docs/decisions/ADR-0029-mcp-initialize-first.md.
 /// </summary>
 internal sealed class InitializeFirstTransport(IClientTransport inner) : IClientTransport
 {

@@ -25,14 +25,14 @@ internal enum McpFraming
 }
 
 /// <summary>
-/// Sanitizes an MCP server's output so that a bad response cannot affect other calls. The client library closes the connection on some invalid responses and
-/// silently drops others, which leaves their calls hanging. This stream replaces an oversized or unparsable response with an error for that call, and replaces
-/// lone surrogates with U+FFFD.
+/// Sanitizes an MCP server's output so that a bad response cannot affect other calls. Without this stream, the client library would close the connection on
+/// some invalid responses. It would silently drop others, leaving their calls waiting. This stream replaces an oversized or unparsable response with an error
+/// response for the same call. It also replaces lone surrogates with U+FFFD.
 /// </summary>
 internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadOnlyStream(inner)
 {
     /// <summary>
-    /// The maximum size of a message, in bytes. Allows for servers that send a base64 image twice, in both the content and the structured result.
+    /// The maximum size of a message, in bytes. The limit is high because some servers send a base64 image twice: in the content and in the structured result.
     /// </summary>
     public const int MaxMessageBytes = 12 * 1024 * 1024;
 

@@ -5,9 +5,9 @@ using System.Text;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// The process of a stdio MCP server. Disposing this object stops the process. If the peer is killed, the server's input closes, which MCP defines as the
-/// shutdown signal. The peer's environment may contain secrets, so the server gets only the spec's variables and <see cref="InheritedVariables"/>, which on
-/// Windows includes the variables that every process needs.
+/// The process of a stdio MCP server. Disposing this object stops the process. If the peer is killed, the server's standard input closes, which MCP defines as
+/// the shutdown signal. The server does not inherit the peer's full environment, because it may contain secrets. It gets only its configured variables and
+/// those listed in <see cref="InheritedVariables"/>. On Windows, that list includes the variables that every process needs.
 /// </summary>
 internal sealed class McpProcess : IAsyncDisposable
 {
@@ -76,7 +76,9 @@ internal sealed class McpProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the spec's command with the spec's environment and the inherited variables.</summary>
+    /// <summary>
+    /// Starts the server's command. The process gets the server's configured environment variables and the few that it inherits from this peer.
+    /// </summary>
     /// <exception cref="IOException">The process could not be started.</exception>
     public static McpProcess Start(McpServerSpec spec)
     {

@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// Converts <c>tools/call</c> responses to tool results and preserves their content blocks. Parses the JSON directly, because the client library rejects an
-/// entire result if it has an unknown block type, as later MCP revisions will.
+/// Converts <c>tools/call</c> responses to tool results and preserves their content blocks. The JSON is parsed directly, because the client library rejects an
+/// entire result that contains an unknown block type. Later MCP revisions will introduce such types.
 /// </summary>
 internal static class McpResultConverter
 {

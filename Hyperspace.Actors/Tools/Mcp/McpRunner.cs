@@ -22,7 +22,7 @@ internal sealed record McpToolConfiguration(string Server, string Tool, string P
     // Each call parses its tool's configuration twice. An entry is collected together with its tool.
     private static readonly ConditionalWeakTable<string, McpToolConfiguration> ParseCache = [];
 
-    /// <summary>Whether the server keeps no state between calls, which allows followers to run it too.</summary>
+    /// <summary>Whether the MCP server keeps no state between calls. If so, this peer's follower processes can run their own instances of the server.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsStateless { get; init; }
 
@@ -32,7 +32,9 @@ internal sealed record McpToolConfiguration(string Server, string Tool, string P
     public override string ToString() => JsonSerializer.Serialize(this, JsonSerializerOptions.Web);
 }
 
-/// <summary>The runner for provider type "mcp". Calls a tool of a registered MCP server in this process or on a follower.</summary>
+/// <summary>
+/// The runner for provider type "mcp". Calls a tool of a registered MCP server, either in this process or in one of this peer's follower processes.
+/// </summary>
 /// <param name="servers">The MCP servers that run in this process.</param>
 /// <param name="processes">Selects the process that runs each call.</param>
 internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processes) : IToolRunner

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// Manages the connection to one MCP server. The connection is opened on first use and reopened after a failure. Startup continues even if callers stop
-/// waiting. Repeated failures back off exponentially from 1 s to 30 s, instead of restarting the server on every call.
+/// Manages the connection to one MCP server. The connection is opened on first use and reopened after a failure. The server continues to start even if callers
+/// stop waiting. After repeated failures, the server is not restarted for every call. Instead, restarts back off exponentially from 1 s to 30 s.
 /// </summary>
 /// <param name="spec">The server's connection settings.</param>
 /// <param name="time">The time provider.</param>
@@ -130,7 +130,9 @@ internal sealed class McpServer(
         }
     }
 
-    /// <summary>Checks the server's health. Lists the tools of a connected server again, because its credentials may have expired.</summary>
+    /// <summary>
+    /// Checks the server's health. Even a connected server is asked for its tool list again, because the credentials for it may have expired.
+    /// </summary>
     /// <param name="name">The server name to report in the status.</param>
     public async Task<McpServerStatus> CheckAsync(string name)
     {

@@ -5,9 +5,9 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// Performs the handshake with an MCP server. Tries <c>initialize</c> first, then <c>server/discover</c>. For an HTTP server, then retries <c>initialize</c>,
-/// because a server waking from sleep may fail its first requests, and finally tries the 2024 HTTP+SSE transport. See
-/// docs/decisions/ADR-0029-mcp-initialize-first.md.
+/// Performs the handshake with an MCP server. Tries <c>initialize</c> first, then <c>server/discover</c>. If both fail for an HTTP server, tries
+/// <c>initialize</c> again, because a server that is waking from sleep may fail its first requests. The last resort for an HTTP server is the 2024 HTTP+SSE
+/// transport. See docs/decisions/ADR-0029-mcp-initialize-first.md.
 /// </summary>
 internal sealed class McpServerHandshake(McpServerSpec spec, TimeProvider time, Action<IReadOnlyCollection<McpTool>> onToolsListed)
 {

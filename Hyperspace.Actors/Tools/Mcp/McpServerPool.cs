@@ -7,7 +7,7 @@ using ModelContextProtocol;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
-/// <summary>The pool of this peer's MCP servers, with one connection per server key.</summary>
+/// <summary>The pool of this peer's MCP servers. Each server is identified by a key and has one connection.</summary>
 /// <param name="time">The time provider.</param>
 /// <param name="warn">Receives a warning, with secrets redacted, when a server fails to start.</param>
 /// <param name="beginWork">Reports the progress of a server's startup.</param>
@@ -25,8 +25,8 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
     public Action<string, IReadOnlyCollection<McpTool>>? OnToolsListed { get; set; }
 
     /// <summary>
-    /// Adds a server to the pool without starting it. Runner configurations refer to the server by its key. If the environment or headers have changed, the
-    /// existing instance is stopped and replaced.
+    /// Adds a server to the pool without starting it. Tool configurations refer to the server by its key. If the pool already has this server with different
+    /// environment variables or headers, the old instance is stopped and replaced.
     /// </summary>
     public void Add(McpServerSpec spec)
     {
@@ -58,7 +58,7 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
     /// <summary>Returns whether a server is connected and can be called immediately.</summary>
     public bool IsConnected(string key) => _servers.TryGetValue(key, out var server) && server.IsConnected;
 
-    /// <summary>Checks a server's health. Lists the tools of a connected server again.</summary>
+    /// <summary>Checks a server's health. Even a connected server is asked for its tool list again.</summary>
     public async Task<McpServerStatus> CheckAsync(string key, string name) =>
         _servers.TryGetValue(key, out var server) ? await server.CheckAsync(name).ConfigureAwait(false) : new McpServerStatus(name);
 
@@ -99,7 +99,7 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
     }
 
     /// <summary>
-    /// Connects to a server and fetches its current tools for a registration. On failure, returns a refusal that includes the server's error.
+    /// Connects to a server and fetches its current tools so that they can be registered. On failure, returns a refusal that includes the server's error.
     /// </summary>
     /// <param name="key">The key of a server that was already added to the pool.</param>
     /// <param name="timeout">The maximum time to wait for the server to start.</param>
@@ -144,8 +144,8 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
     public async ValueTask DisposeAsync() => await Task.WhenAll(_servers.Keys.ToList().ConvertAll(RemoveAsync)).ConfigureAwait(false);
 
     /// <summary>
-    /// Returns whether an exception was caused by the connection or the server's response. Any other exception is a bug in this peer. Argument exceptions are
-    /// included because the client library throws them for tools whose schema is not an object schema.
+    /// Returns whether an exception was caused by the connection or the server's response. Any other exception is a bug in this peer. Argument exceptions count
+    /// as server failures, because the client library throws them when a tool's schema does not describe an object.
     /// </summary>
     internal static bool IsServerFailure(Exception e) =>
         e

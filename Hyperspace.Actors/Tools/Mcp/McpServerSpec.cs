@@ -17,7 +17,9 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// </param>
 internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IReadOnlyDictionary<string, string> Env)
 {
-    /// <summary>The maximum time for a server to start, regardless of how long callers wait. Allows for downloading the server first.</summary>
+    /// <summary>
+    /// The maximum time for a server to start, regardless of how long callers wait. The timeout is long enough for the server to be downloaded first.
+    /// </summary>
     public static readonly TimeSpan StartupTimeout = TimeSpan.FromMinutes(15);
 
     private const string StdioScheme = "stdio://";
@@ -67,7 +69,7 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     /// <summary>Returns whether both specs have the same server, environment and headers.</summary>
     public bool IsSame(McpServerSpec other) => Key == other.Key && IsSame(Env, other.Env) && IsSame(Headers, other.Headers);
 
-    /// <summary>Removes this spec's environment and header values from a server's output.</summary>
+    /// <summary>Redacts this server's environment variable values and header values from its output, because they may be secrets.</summary>
     public string Redact(string text) =>
         Env
             .Values.Concat(Headers.Values)

@@ -15,17 +15,20 @@ internal sealed record McpTool(string Name, string Description, string InputSche
 {
     private const int MaxChanges = 5;
 
-    /// <summary>The reason that the bridge cannot run the tool, or null if the tool is supported.</summary>
+    /// <summary>The reason that this peer cannot run the tool, or null if the tool is supported.</summary>
     public string? UnusableReason { get; init; }
 
     /// <summary>
-    /// The SHA-256 hash of the description and schema. The hash is stored at registration, so that a server cannot change the text that models see after
-    /// approval (a "rug pull").
+    /// The SHA-256 hash of the tool's description and schema. The hash is stored when the tool is registered. This prevents a "rug pull", in which a server
+    /// changes the text shown to models after the tool was approved.
     /// </summary>
     public string Pin { get; } =
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Description}\n{CanonicalSchema.ToCanonicalString(InputSchema)}")));
 
-    /// <summary>Returns a length-limited description of the differences from the approved definition, or null if there are none.</summary>
+    /// <summary>
+    /// Describes how the tool differs from the definition that was approved at registration. The description is limited in length. Returns null if nothing has
+    /// changed.
+    /// </summary>
     public string? DescribeChangesSince(ToolDefinition approved)
     {
         var before = new McpTool(Name, approved.Description, approved.InputSchema);

@@ -5,7 +5,10 @@ using Hyperspace.Actors.Engine;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>A sharded entity for each peer that calls without a voucher. The process that hosts the entity serves that peer's calls.</summary>
+/// <summary>
+/// A sharded entity that represents a remote peer whose calls have no voucher. All such calls from that peer are served by the cluster process that hosts the
+/// entity.
+/// </summary>
 internal sealed class CallerActor : HandlerActor
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);

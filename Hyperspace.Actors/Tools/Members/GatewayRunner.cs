@@ -12,7 +12,10 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>A runner on a cluster member that delegates to the gateway when a tool needs the gateway's files, agents or MCP servers.</summary>
+/// <summary>
+/// A tool runner for cluster members. If a tool needs files, agents or MCP servers that only the gateway process has, the runner forwards the call to the
+/// gateway.
+/// </summary>
 /// <param name="cluster">The cluster that connects this member to the gateway.</param>
 /// <param name="type">The provider type.</param>
 /// <param name="localRunner">The local runner for the provider type, or null if the member does not need one.</param>
@@ -25,7 +28,7 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
 
     public TimeSpan MaxRunDuration => localRunner?.MaxRunDuration ?? ToolLimits.MaxRunDuration;
 
-    /// <summary>Registers the gateway's handlers that prepare and run tools for members.</summary>
+    /// <summary>Registers the handlers with which the gateway process prepares and runs tools on behalf of cluster members.</summary>
     public static void Serve(PeerCluster cluster, ToolCatalog catalog)
     {
         cluster.Inbound.HandleUnary<Prepare, Refusal>(
@@ -102,10 +105,10 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
     /// <summary>A reference to a tool. Omits the description and schema, which the gateway already has.</summary>
     internal sealed record Tool(string Name, Contracts.Money.Amount Price, ToolProvider Provider) : IInternalMessage;
 
-    /// <summary>Requests a readiness check for a tool. The reply is a <see cref="Refusal"/> if the tool cannot run now.</summary>
+    /// <summary>A message that asks the gateway whether a tool is ready to run. The reply is a <see cref="Refusal"/> if the tool cannot run now.</summary>
     internal sealed record Prepare(Tool Tool) : IInternalMessage;
 
-    /// <summary>Requests a tool run on the gateway. The reply is <see cref="Ran"/>.</summary>
+    /// <summary>A message that asks the gateway to run a tool. The reply is a <see cref="Ran"/> message.</summary>
     internal sealed record Run(Tool Tool, string Parameters, string Caller, string RequestId) : IInternalMessage;
 
     internal sealed record Ran(ToolOutcome Outcome) : IInternalMessage;

@@ -30,14 +30,16 @@ internal sealed record InvocationFrame(byte[] Payload) : ILargePart
     public bool IsLarge => Payload.Length >= ResponseBudget.LargeThresholdBytes;
 
     /// <summary>
-    /// Returns whether this frame accepts a payment, in which case another frame follows. Reads only the first field, because an outcome can be large.
+    /// Returns whether this frame confirms that a payment was accepted. Such a frame is always followed by another. Only the first field is read, because a
+    /// frame that contains a tool result can be large.
     /// </summary>
     public bool IsPaymentAccepted() => WireFormat.GetTagFieldNumber(new CodedInputStream(Payload).ReadTag()) == ToolInvocationFrame.PaymentAcceptedFieldNumber;
 }
 
 /// <summary>
-/// Routes each <c>tool.invoke</c> from the gateway to the process that hosts the voucher's channel, or the caller's entity if there is no voucher. A retry
-/// therefore reaches the process that has the original run, and a channel fails together with the runs that it paid for.
+/// Routes each incoming <c>tool.invoke</c> call from the gateway process to the cluster process that serves it. A paid call goes to the process that hosts the
+/// voucher's channel. A call without a voucher goes to the process that hosts the caller's sharded entity. A retry therefore reaches the same process as the
+/// original call. If a process fails, its channels and the calls that they paid for fail together.
 /// </summary>
 internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls calls, ToolCatalog catalog, IReadOnlyActorRegistry registry)
 {

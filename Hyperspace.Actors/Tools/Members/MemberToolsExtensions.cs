@@ -23,7 +23,7 @@ namespace Hyperspace.Actors.Tools.Members;
 /// <summary>Extension methods that distribute incoming tool calls across the processes of a cluster.</summary>
 internal static class MemberToolsExtensions
 {
-    /// <summary>Adds the shard region for peers that call without a voucher.</summary>
+    /// <summary>Adds the shard region that assigns calls without a voucher to cluster processes, based on the calling peer.</summary>
     public static AkkaConfigurationBuilder WithCallers(this AkkaConfigurationBuilder builder) =>
         builder.WithShardedEntities<CallerActor>(
             "callers",

@@ -12,7 +12,9 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>Runs the calls that a follower receives over one connection, and owns the MCP servers started for them.</summary>
+/// <summary>
+/// Runs the tool calls that a follower process receives from the leader over one connection. Also owns the MCP servers that are started for these calls.
+/// </summary>
 /// <param name="link">The connection to the leader.</param>
 /// <param name="status">Tracks the number of calls running in this process.</param>
 /// <param name="time">The time provider.</param>
@@ -62,7 +64,10 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeP
         }
     }
 
-    /// <summary>Runs a call. Refuses the call if its server is not running yet, has failed, or lists a tool that differs from the approved tool.</summary>
+    /// <summary>
+    /// Runs a call. The call is refused if its MCP server is not running yet or has failed. It is also refused if the tool's definition has changed since it
+    /// was approved.
+    /// </summary>
     private async Task<StandbyFrame> RunAsync(StandbyCall call, McpRunner runner, CancellationToken cancellationToken)
     {
         var refused = new StandbyFrame { Refusal = new StandbyRefusal() };

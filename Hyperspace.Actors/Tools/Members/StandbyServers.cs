@@ -4,7 +4,8 @@ using Hyperspace.Actors.Tools.Mcp;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// The MCP servers of a follower. Each server starts on its first call and stops after being idle for <see cref="ToolLimits.StandbyServerIdle"/>.
+/// The MCP servers that run in a follower process. Each server starts on its first call and stops when it has been idle for the
+/// <see cref="ToolLimits.StandbyServerIdle"/> timeout.
 /// </summary>
 internal sealed class StandbyServers : IAsyncDisposable
 {
@@ -59,7 +60,7 @@ internal sealed class StandbyServers : IAsyncDisposable
         }
     }
 
-    /// <summary>One call's use of a server.</summary>
+    /// <summary>A handle that marks an MCP server as in use by one call until the handle is disposed.</summary>
     internal sealed class Use(StandbyServers servers, string key) : IDisposable
     {
         /// <summary>Returns whether the server is running. If it is not, starts it in the background.</summary>

@@ -6,7 +6,9 @@ using Hyperspace.Actors.Tools.Mcp.Standby;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>Runs MCP tool calls for the leader while this process is a follower. Connects to the address that the leader advertises.</summary>
+/// <summary>
+/// Runs MCP tool calls on behalf of the peer's leader process while this process is a follower. Connects to the address that the leader advertises.
+/// </summary>
 /// <param name="status">Provides the leader's address and tracks the number of calls running in this process.</param>
 /// <param name="dataDirectory">The data directory, which holds the certificate that a peer's processes use to authenticate each other.</param>
 /// <param name="time">The time provider.</param>
@@ -27,7 +29,8 @@ public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, Ti
     public Task CancelAsync() => _stop.CancelAsync();
 
     /// <summary>
-    /// Stops the worker and waits for a limited time. A server that leaves an orphaned process must not delay the peer's startup in this process.
+    /// Stops the worker and waits a limited time for it to finish. This process may be about to start the peer, and an MCP server's orphaned child process must
+    /// not delay that.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

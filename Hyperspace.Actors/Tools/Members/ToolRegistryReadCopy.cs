@@ -6,8 +6,8 @@ using Hyperspace.Actors.Tools.Registry;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// A cluster member's read copy of the gateway's tool registry. Each call carries the gateway's registry version at its arrival, so a member never serves a
-/// call with an outdated tool or price.
+/// A cluster member's read-only copy of the gateway's tool registry. The gateway tags each incoming call with the current registry version, and the member
+/// waits until its copy has that version. A member therefore never serves a call with an outdated tool or price.
 /// </summary>
 internal sealed class ToolRegistryReadCopy
 {

@@ -7,7 +7,10 @@ namespace Hyperspace.Actors.Tools.Prices;
 /// <summary>Decides whether a tool's price can be paid without further approval.</summary>
 internal static class PriceLimits
 {
-    /// <summary>Validates a price against the call's maximum price or the last quote. Returns a refusal, or null if the price may be paid.</summary>
+    /// <summary>
+    /// Checks a price against the call's maximum price. If the call has no maximum, the limit is the price last quoted or paid for the tool. Returns a refusal,
+    /// or null if the price may be paid.
+    /// </summary>
     /// <param name="price">The tool's current price.</param>
     /// <param name="maxPrice">The maximum price that the call allows, or null if the call specifies none.</param>
     /// <param name="quote">The price that this peer last quoted or paid, or null if there is none.</param>

@@ -8,7 +8,7 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Tools.Prices;
 
 /// <summary>
-/// Stores the price that this peer last quoted or paid for each tool. The quote is the maximum that the peer pays when a call has no maximum price.
+/// Stores a quote for each tool: the price that this peer last showed to its agents or paid. A call that sets no maximum price pays at most the quote.
 /// Implementations are thread-safe.
 /// </summary>
 internal interface IPriceQuotes
@@ -21,8 +21,8 @@ internal interface IPriceQuotes
 }
 
 /// <summary>
-/// Persists price quotes in the data directory, so that an agent never pays more than its quote, even after a restart. A corrupt file is recreated, and its
-/// quotes are lost.
+/// Persists price quotes in the data directory, so that an agent never pays more than the price it was quoted, even after a restart. If the file is corrupt, it
+/// is recreated and the quotes are lost.
 /// </summary>
 internal sealed class PriceQuotes : IPriceQuotes, IDisposable
 {

@@ -7,8 +7,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Registry;
 
 /// <summary>
-/// A thread-safe view of the tool registry as of its last persisted event, used by RPC handlers and running calls. Only the registry actor writes the catalog,
-/// or on a cluster member, the registry's read copy.
+/// A thread-safe view of the tool registry's latest persisted state. RPC handlers and running calls read the catalog. Only the registry actor writes to it. On
+/// a cluster member, the only writer is the member's copy of the registry.
 /// </summary>
 internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache schemas)
 {

@@ -25,7 +25,7 @@ internal sealed record AttachMcpServer(
     IReadOnlyList<string> Capabilities
 )
 {
-    /// <summary>Whether the server keeps no state between calls, which allows followers to run it too.</summary>
+    /// <summary>Whether the MCP server keeps no state between calls. If so, this peer's follower processes can run their own instances of the server.</summary>
     public bool IsStateless { get; init; }
 
     /// <inheritdoc cref="ToolCommands.Register.IsPriceOmitted"/>
@@ -41,9 +41,9 @@ internal sealed record McpToolsListed(string Key, IReadOnlyCollection<McpTool> L
 internal sealed partial record ToolRegistryState
 {
     /// <summary>
-    /// Registers a server's tools as <c>{serverName}.{tool}</c> and pins each tool's current description and schema. Removes the server's tools that are no
-    /// longer selected. A tool that cannot be offered, for example because its schema is invalid, is skipped with a reason. If every tool is skipped, the first
-    /// reason is returned as the refusal.
+    /// Registers an MCP server's tools under the names <c>{serverName}.{tool}</c>. A hash of each tool's description and schema is stored, so that later
+    /// changes can be detected. Previously registered tools of the server are removed if they are no longer selected. A tool that cannot be offered, for
+    /// example because its schema is invalid, is skipped with a reason. If every tool is skipped, the first reason is returned as the refusal.
     /// </summary>
     public ToolDecision Decide(AttachMcpServer command)
     {
@@ -84,8 +84,8 @@ internal sealed partial record ToolRegistryState
     }
 
     /// <summary>
-    /// Syncs the registry with a server's tool list. Tools that are no longer listed are withdrawn, and are restored if they return unchanged. New tools are
-    /// offered only if the server was registered with all its tools.
+    /// Updates the registry to match an MCP server's current tool list. A tool that is no longer listed is withdrawn. It is offered again if it later reappears
+    /// unchanged. New tools are offered only if the registration covered all of the server's tools, rather than a selection.
     /// </summary>
     public ToolDecision Decide(McpToolsListed command)
     {

@@ -11,13 +11,13 @@ namespace Hyperspace.Actors.Tools.Registry;
 /// <summary>An event in the tool registry's journal.</summary>
 internal interface IToolRegistryEvent;
 
-/// <summary>A tool was registered, replacing any tool with the same name.</summary>
+/// <summary>An event that records that a tool was registered. The tool replaces any tool with the same name.</summary>
 internal sealed record ToolAdded(RegisteredTool Tool) : IToolRegistryEvent;
 
 /// <summary>A tool was removed.</summary>
 internal sealed record ToolRemoved(string Name) : IToolRegistryEvent;
 
-/// <summary>An MCP server stopped listing a tool. The tool is offered again if it returns unchanged.</summary>
+/// <summary>An event that records that an MCP server stopped listing a tool. The tool is offered again if it later reappears unchanged.</summary>
 internal sealed record ToolWithdrawn(string Name) : IToolRegistryEvent;
 
 /// <summary>An MCP server was registered. The names of its tools start with <paramref name="Prefix"/>.</summary>
@@ -37,7 +37,7 @@ internal sealed record McpOffer(Amount Price, IReadOnlyList<string> Capabilities
 /// <summary>An MCP server was removed because none of its tools remain registered.</summary>
 internal sealed record McpServerRemoved(string Key) : IToolRegistryEvent;
 
-/// <summary>A skill or agent was described, replacing any capability with the same type and name.</summary>
+/// <summary>An event that records that a skill or agent is now advertised. It replaces any capability with the same type and name.</summary>
 internal sealed record CapabilityDescribed(DescribedCapability Capability) : IToolRegistryEvent;
 
 /// <summary>A skill or agent was withdrawn.</summary>
@@ -46,7 +46,7 @@ internal sealed record CapabilityWithdrawn(string Path) : IToolRegistryEvent;
 /// <summary>The result of a registry command: the events to persist, or a refusal.</summary>
 internal sealed record ToolDecision(IReadOnlyList<IToolRegistryEvent> Events, IReadOnlyList<string> Names, Refusal? Refusal)
 {
-    /// <summary>One refusal for each tool that was skipped.</summary>
+    /// <summary>The reasons why individual tools were not registered, as one refusal per skipped tool.</summary>
     public IReadOnlyList<Refusal> Skipped { get; init; } = [];
 
     public static ToolDecision Accepted(string name, params IToolRegistryEvent[] events) => new(events, [name], null);
@@ -64,7 +64,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         ImmutableDictionary<string, McpServerAdded>.Empty
     );
 
-    /// <summary>The described skills and agents, keyed by <see cref="DescribedCapability.Path"/>.</summary>
+    /// <summary>The skills and agents that this peer advertises, keyed by <see cref="DescribedCapability.Path"/>.</summary>
     public ImmutableSortedDictionary<string, DescribedCapability> Described { get; init; } =
         ImmutableSortedDictionary<string, DescribedCapability>.Empty.WithComparers(StringComparer.Ordinal);
 
@@ -73,7 +73,8 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         ImmutableSortedDictionary<string, RegisteredTool>.Empty.WithComparers(StringComparer.Ordinal);
 
     /// <summary>
-    /// The tools that were unregistered from an MCP server that was registered with all its tools. Maps each registered name to the server's key.
+    /// The MCP tools that were unregistered individually and must not be offered again automatically. This applies only to servers that were registered with
+    /// all their tools. Maps each tool's registered name to its server's key.
     /// </summary>
     public ImmutableSortedDictionary<string, string> Excluded { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal);
@@ -100,7 +101,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         return same ? ToolDecision.Accepted(capability.Path) : ToolDecision.Accepted(capability.Path, new CapabilityDescribed(capability));
     }
 
-    /// <summary>Withdraws a skill, a described agent or an A2A agent.</summary>
+    /// <summary>Stops advertising a skill or an agent, including an A2A agent.</summary>
     public ToolDecision Decide(ToolCommands.UnregisterCapability command)
     {
         if (command.Type == "agent" && Tools.GetValueOrDefault(command.Name) is { Definition.Card: not null })
@@ -139,7 +140,8 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     }
 
     /// <summary>
-    /// Refuses a registration that omits the price and would make a priced tool free by accident. Returns null if all replaced tools are already free.
+    /// Returns a refusal if any of the tools being replaced has a price, or null if all are free. This check prevents a registration that omits the price from
+    /// making a tool free by accident.
     /// </summary>
     private static ToolDecision? RefuseIfPriced(IEnumerable<RegisteredTool> replaced) =>
         replaced.FirstOrDefault(tool => !tool.Definition.Price.IsZero)?.Definition is { } priced

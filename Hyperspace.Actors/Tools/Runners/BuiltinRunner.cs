@@ -20,7 +20,9 @@ internal interface IBuiltinTool
     /// <summary>The configuration properties that the tool accepts in addition to "type" and "tool".</summary>
     IReadOnlyList<string> Settings { get; }
 
-    /// <summary>The definition under which this peer's agents can call the tool without registering it, or null if the tool must be registered.</summary>
+    /// <summary>
+    /// The definition that makes the tool available to this peer's agents without registration. Null if the tool must be registered before use.
+    /// </summary>
     LocalTool? Local => null;
 
     /// <summary>Validates a configuration. Returns a refusal, or null if the configuration is valid.</summary>
@@ -36,7 +38,7 @@ internal interface IBuiltinTool
     Task<ToolRunResult> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken);
 }
 
-/// <summary>The definition of a built-in tool as this peer's agents discover it.</summary>
+/// <summary>The definition of a built-in tool that this peer's agents can discover and call without registering it.</summary>
 /// <param name="Name">The name that agents use to call the tool.</param>
 /// <param name="Description">The description that agents read.</param>
 /// <param name="Capabilities">The lowercase capability tags.</param>

@@ -54,7 +54,9 @@ internal sealed class DocumentIndex : IDisposable
     /// <summary>Starts indexing in the background. If the folder cannot be read, the next query reports the error.</summary>
     public void StartIndexing() => _ = Task.Run(() => GetFilesAsync(_closing.Token));
 
-    /// <summary>Returns the best passages that contain all, or optionally any, of <paramref name="words"/>.</summary>
+    /// <summary>
+    /// Returns the passages that best match <paramref name="words"/>. The caller chooses whether a passage must contain all of the words or at least one.
+    /// </summary>
     public async Task<IReadOnlyList<FoundPassage>> SearchAsync(IReadOnlyList<string> words, bool requireAll, int limit, CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -90,7 +92,7 @@ internal sealed class DocumentIndex : IDisposable
     }
 
     /// <summary>
-    /// Returns the text of an indexed file, or null if there is no such file. The name must be in the index, so it cannot be used as an arbitrary path.
+    /// Returns the text of an indexed file, or null if there is no such file. Only names in the index are accepted, so a caller cannot read arbitrary paths.
     /// </summary>
     public async Task<string?> ReadAsync(string file, CancellationToken cancellationToken)
     {

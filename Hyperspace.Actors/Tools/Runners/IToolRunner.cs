@@ -37,14 +37,16 @@ internal interface IToolRunner
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken);
 
-    /// <summary>Runs a tool and passes it the caller and price, if the runner supports that. Failures are returned, not thrown.</summary>
+    /// <summary>
+    /// Runs a tool and, if the runner supports it, informs the tool of the caller's identity and the price. Failures are returned, not thrown.
+    /// </summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, PricedCall call, CancellationToken cancellationToken) =>
         RunAsync(definition, configuration, parameters, cancellationToken);
 
     /// <summary>
-    /// Runs a streaming tool and yields tokens at the consumer's pace. A failure is reported as the error of the last token. A runner that cannot stream yields
-    /// its whole result as one token.
+    /// Runs a streaming tool and yields tokens as the consumer requests them. If the tool fails, the last token contains the error. A runner that cannot stream
+    /// yields its whole result as one token.
     /// </summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     async IAsyncEnumerable<ToolToken> StreamAsync(
@@ -58,7 +60,7 @@ internal interface IToolRunner
         yield return new ToolToken(run.Content, run.Ok ? null : run.Error);
     }
 
-    /// <summary>Runs a streaming tool and passes it the caller and price, if the runner supports that.</summary>
+    /// <summary>Runs a streaming tool and, if the runner supports it, informs the tool of the caller's identity and the price.</summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     IAsyncEnumerable<ToolToken> StreamAsync(
         ToolDefinition definition,

@@ -27,8 +27,8 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     };
 
     /// <summary>
-    /// Returns the folders that a tool may read. A registered tool gets its configured "folder", or no access if it has none. A local-only tool without that
-    /// setting gets the folders allowed for this peer's agents.
+    /// Returns the folders that a tool may read. If the tool's configuration has a "folder" setting, the tool may read only that folder. Otherwise, a tool that
+    /// is available only to this peer's agents may read the folders allowed for those agents. Any other tool has no access.
     /// </summary>
     public ToolFolders ForConfiguration(JsonElement configuration) =>
         configuration.GetStringOrNull("folder") is { } folder ? new ToolFolders([Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))], dataDirectory)
@@ -38,7 +38,10 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     /// <summary>The name of the setting that marks a tool as available only to this peer's agents.</summary>
     public const string LocalSetting = "local";
 
-    /// <summary>The name of the setting that marks a tool's calls as private because the tool reads files.</summary>
+    /// <summary>
+    /// The name of the setting that marks a tool's calls as private because the tool reads local files. Other peers cannot see the input or output of a private
+    /// call.
+    /// </summary>
     public const string PrivateSetting = "private";
 
     /// <summary>The error message for a tool that has no allowed folder.</summary>

@@ -7,20 +7,20 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>The identity and price of the call for which a tool runs.</summary>
+/// <summary>The caller, request id and price of a tool call.</summary>
 /// <param name="Key">The caller and its request id.</param>
 /// <param name="Price">The price paid for the call.</param>
 internal sealed record PricedCall(CallKey Key, ToolPrice Price);
 
 /// <summary>
-/// Adds the caller and price to requests for an HTTP tool, and signs them with this peer's key using HTTP Message Signatures (RFC 9421). The tool's server can
-/// then verify that a request came from this peer. The contract is in docs/tools.md.
+/// Adds the caller's identity and the price to each request for an HTTP tool. The request is then signed with this peer's key, using HTTP Message Signatures
+/// (RFC 9421). The tool's server can thus verify that a request came from this peer. The format is documented in docs/tools.md.
 /// </summary>
 internal sealed class ToolRequestSigner(PeerIdentity identity, TimeProvider time)
 {
     private const string Label = "hyperspace";
 
-    /// <summary>Adds the call and signature headers to a request, replacing any headers with the same names.</summary>
+    /// <summary>Adds the headers that describe the call and the signature headers to a request. Existing headers with the same names are replaced.</summary>
     /// <param name="request">The request to sign, with its URL already set.</param>
     /// <param name="body">The request body.</param>
     /// <param name="tool">The tool's name.</param>

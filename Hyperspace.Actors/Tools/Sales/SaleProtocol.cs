@@ -43,6 +43,8 @@ public sealed record SaleResponse(int Status, IReadOnlyList<(string Name, string
     /// </summary>
     public IAsyncEnumerable<string>? Stream { get; init; }
 
-    /// <summary>The response's share of the response budget. Dispose it after the body has been sent or sending has failed.</summary>
+    /// <summary>
+    /// A handle that counts this response toward the size limit for responses still being sent. Dispose it after the body has been sent or sending has failed.
+    /// </summary>
     public IDisposable? ResponseLease { get; init; }
 }

@@ -43,7 +43,7 @@ internal static class SaleResponses
         );
     }
 
-    /// <summary>Creates a payment-required response with challenges for all supported payment protocols.</summary>
+    /// <summary>Creates a payment-required response that offers all supported payment protocols.</summary>
     public static SaleResponse PaymentRequired(PaymentProblem problem, ChargeChallenge challenge)
     {
         var body = problem.ToJson();
@@ -51,7 +51,7 @@ internal static class SaleResponses
         return PaymentRequired(problem.Status, body, [.. Challenges(challenge.Mpp), (X402Headers.Required, challenge.X402.ToHeader())]);
     }
 
-    /// <summary>Creates a payment-required response with MPP challenges only.</summary>
+    /// <summary>Creates a payment-required response that offers only MPP (Machine Payments Protocol).</summary>
     public static SaleResponse PaymentRequired(PaymentProblem problem, IReadOnlyList<string> challenges) =>
         PaymentRequired(problem.Status, problem.ToJson(), Challenges(challenges));
 
@@ -91,8 +91,8 @@ internal static class SaleResponses
     public static string ComputeHash(byte[] body) => Convert.ToHexStringLower(SHA256.HashData(body));
 
     /// <summary>
-    /// Creates the response for a paid result, with the receipt header of the payment protocol that was used. Both sides use the payment's nonce to find the
-    /// payment on chain.
+    /// Creates the response for a paid result. The response includes the receipt header of the payment protocol that was used. The payer and the payee can both
+    /// find the payment on chain by its nonce.
     /// </summary>
     public static SaleResponse Served(byte[] body, VerifiedCharge charge, string paymentId, DateTimeOffset now)
     {
@@ -112,7 +112,10 @@ internal static class SaleResponses
     public static SaleResponse NotCharged(byte[] body, ToolOutcome outcome, VerifiedCharge charge) =>
         new(ErrorText.HasCode(outcome.Error, ErrorCodes.Timeout) ? 504 : 502, [NoStore, CreateRefundHeader(charge)], Json, body);
 
-    /// <summary>Creates the header that confirms a final refund. MPP has no such receipt, so MPP payers also get the x402 header.</summary>
+    /// <summary>
+    /// Creates the x402 header that confirms that a call was definitely refunded. The MPP payment protocol has no equivalent header, so clients that paid with
+    /// MPP also get this one.
+    /// </summary>
     public static (string, string) CreateRefundHeader(VerifiedCharge charge)
     {
         var authorization = charge.Authorization;

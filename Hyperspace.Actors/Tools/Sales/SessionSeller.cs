@@ -19,8 +19,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
-/// Serves streaming tools to HTTP clients that pay per token with vouchers from an escrow channel. Tokens are sent as server-sent events. When the voucher is
-/// exhausted, the stream pauses and requests another, then resumes after the client posts it to the same URL.
+/// Serves streaming tools to HTTP clients that pay per token with vouchers from an escrow channel. Tokens are sent as server-sent events. When the current
+/// voucher is used up, the stream pauses and asks for a new one. The stream resumes after the client posts the new voucher to the same URL.
 /// </summary>
 internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier verifier, IReadOnlyActorRegistry registry, TimeProvider time)
 {
@@ -101,7 +101,10 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
     private SaleResponse CreateChallengeResponse(SessionRoute route, PaymentProblem problem) =>
         SaleResponses.PaymentRequired(problem, verifier.CreateChallenges(route));
 
-    /// <summary>Opens the channel from its on-chain state and applies the credential's action. Returns the updated channel or a refusal.</summary>
+    /// <summary>
+    /// Applies the action that the client's payment credential requests, such as a top-up. The channel is first opened from its on-chain state. Returns the
+    /// updated channel or a refusal.
+    /// </summary>
     private async Task<Reply<IPayeeChannelReply>> ApplyAsync(SessionCredential credential)
     {
         var opened = await AskChannelAsync(new PayeeChannelCommands.OpenOnChain(credential.ChannelId, credential.ChainId, credential.Profile.Domain))

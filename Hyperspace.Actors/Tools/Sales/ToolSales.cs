@@ -5,7 +5,10 @@ public sealed class ToolSales
 {
     private volatile ToolSeller? _seller;
 
-    /// <summary>Serves a paid request, or responds with the price. Cancellation ends only the wait; a paid call always runs to completion.</summary>
+    /// <summary>
+    /// Serves a request that includes a payment, or responds with the price if it has none. Cancellation only stops waiting for the response. A paid call
+    /// always runs to completion.
+    /// </summary>
     public Task<SaleResponse> ServeAsync(SaleRequest request, CancellationToken cancellationToken) =>
         _seller is { } seller
             ? seller.ServeAsync(request, cancellationToken)

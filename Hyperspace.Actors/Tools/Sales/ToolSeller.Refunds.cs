@@ -18,7 +18,9 @@ internal sealed partial class ToolSeller
     private const int MaxPersistAttempts = 60;
     private static readonly TimeSpan PersistRetryDelay = TimeSpan.FromSeconds(5);
 
-    /// <summary>Marks a failed call as refunded. If the payer has reached the refund limit, appends the reason for the charge to the error instead.</summary>
+    /// <summary>
+    /// Marks a failed call as refunded. If the payer has reached the refund limit, the call is charged instead, and an explanation is appended to its error.
+    /// </summary>
     private async Task<ToolOutcome> RefundAsync(CallKey call, string fingerprint, ToolOutcome failed)
     {
         var charged = failed.Clone();
@@ -44,7 +46,10 @@ internal sealed partial class ToolSeller
         return failed;
     }
 
-    /// <summary>Persists the outcome of a run, retrying long enough to outlast a journal outage. A charge that is not recorded as served is refunded.</summary>
+    /// <summary>
+    /// Persists the outcome of a paid call, retrying long enough to outlast a journal outage. The retries matter because a payment is refunded if its call is
+    /// never recorded as served.
+    /// </summary>
     private async Task PersistOutcomeAsync(IChargeMessage command)
     {
         for (

@@ -17,8 +17,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
-/// Serves priced tools over HTTP for one MPP or x402 payment per call. All checks that can refuse a request run before the payment is accepted. A paid call
-/// starts after its payment is persisted, runs only once, and runs to completion.
+/// Serves priced tools over HTTP. The client makes one payment per call, using the MPP or x402 protocol. All checks that can refuse a request run before the
+/// payment is accepted. A paid call starts only after its payment is persisted. It runs once and always to completion.
 /// </summary>
 internal sealed partial class ToolSeller(
     InboundToolCalls calls,
@@ -270,7 +270,9 @@ internal sealed partial class ToolSeller(
         return response with { ResponseLease = responseBudget.Track(call.Caller, body.Length) };
     }
 
-    /// <summary>Runs the tool and cancels it early enough to settle the payment before its authorization expires.</summary>
+    /// <summary>
+    /// Runs the tool with a deadline. The deadline leaves enough time to settle the payment on chain before the payer's authorization expires.
+    /// </summary>
     private async Task<ToolOutcome> RunBeforePaymentExpiresAsync(
         RegisteredTool tool,
         string parameters,

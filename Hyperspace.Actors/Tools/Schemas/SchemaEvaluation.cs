@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Tools.Schemas;
 
 /// <summary>
-/// One validation of a value against a schema. The number of steps is limited to protect against malicious schemas. An unsupported keyword is indeterminate and
-/// never causes a rejection, even inside a negation.
+/// Validates one value against a schema. The number of evaluation steps is limited to protect against malicious schemas. An unsupported keyword counts as
+/// neither passed nor failed. It therefore never causes a value to be rejected, even inside <c>not</c>.
 /// </summary>
 internal sealed partial class SchemaEvaluation(JsonSchema schema)
 {

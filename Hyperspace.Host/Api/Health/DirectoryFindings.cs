@@ -84,7 +84,10 @@ internal static class DirectoryFindings
         }
     }
 
-    /// <summary>Returns a finding for each corrupt database that backups include, journals first. No peer may be running on the directory.</summary>
+    /// <summary>
+    /// Checks the databases that are part of a backup, and returns a finding for each corrupt one, starting with the journals. Call this method only while no
+    /// peer is using the directory.
+    /// </summary>
     public static IEnumerable<Finding> CheckJournals(string directory, StoreManifest stores) =>
         from file in stores.GetFiles(DataFileUses.Backup).Reverse()
         let path = Path.Combine(directory, file.Name)

@@ -16,7 +16,7 @@ internal static class Findings
     /// <summary>Returns whether a finding reports a failure rather than a warning.</summary>
     public static bool IsBroken(Finding finding) => finding.Severity == BrokenSeverity;
 
-    /// <summary>Creates a diagnosis from the names of the checks that ran and their findings, most severe first.</summary>
+    /// <summary>Creates a diagnosis that lists the checks that ran and the problems that they found. The most severe problems come first.</summary>
     public static Client.Api.Diagnosis ToDiagnosis(IReadOnlyList<string> @checked, IEnumerable<Finding?> findings) =>
         new(@checked, [.. findings.OfType<Finding>().OrderBy(finding => IsBroken(finding) ? 0 : 1)]);
 

@@ -65,8 +65,8 @@ internal static class HealthChecks
         new(name, services => new DelegateCheck(stop => check(services, stop)), HealthStatus.Unhealthy, tags: null, CheckTimeout);
 
     /// <summary>
-    /// Creates the health check for a component. Any response counts as healthy, except a reported problem (degraded) or a refusal caused by the component's
-    /// journal (unhealthy).
+    /// Creates a health check that probes a component's actor. The component is degraded if it reports a problem, and unhealthy if it refuses the probe because
+    /// of a journal failure. Any other response counts as healthy.
     /// </summary>
     private static HealthCheckRegistration CreateComponentCheck(string name, Type key, PeerOptions options) => CreateCheck(name, async (services, stop) =>
         {

@@ -14,8 +14,8 @@ internal static class NetworkFindings
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Checks the local clock against the median clock of the connected peers, so that a single wrong clock among many has no effect. Returns null if the skew
-    /// is tolerable or there are no samples.
+    /// Compares the local clock with the clocks of the connected peers. Uses the median, so that one peer with a wrong clock does not affect the result.
+    /// Returns null if the skew is tolerable or there are no samples.
     /// </summary>
     /// <param name="offsets">The amount by which each peer's clock is ahead of the local clock.</param>
     public static Finding? CheckClockSkew(IReadOnlyCollection<TimeSpan> offsets)
@@ -111,7 +111,8 @@ internal static class NetworkFindings
     }
 
     /// <summary>
-    /// Returns a finding if other peers cannot dial this peer. Returns null if the peer is reachable, does not need to be, or has too few probe results.
+    /// Returns a finding if other peers cannot dial this peer. Returns null if this peer is reachable or does not need to be reachable. Also returns null if
+    /// there are too few probe results to tell.
     /// </summary>
     /// <param name="options">The peer's configuration.</param>
     /// <param name="verdict">The reachability determined by other peers' probes.</param>

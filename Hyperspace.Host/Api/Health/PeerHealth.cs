@@ -5,8 +5,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Hyperspace.Host.Api.Health;
 
 /// <summary>
-/// Reports a peer's health by probing each component. Any local process may request the report without a token, so the report is cached for one second and
-/// contains no secrets.
+/// Reports a peer's health by probing each component. Any local process may request the report without the API token. The report therefore contains no secrets
+/// and is cached for one second.
 /// </summary>
 /// <param name="services">
 /// The provider of the <see cref="HealthCheckService"/>. That service needs the actors, so it must not be resolved before the peer has started.
@@ -45,7 +45,7 @@ internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
         return HasStarted;
     }
 
-    /// <summary>Returns whether no component is down in a report from <see cref="CheckAsync"/>.</summary>
+    /// <summary>Returns true if every component is up in a report from <see cref="CheckAsync"/>. A degraded component counts as up.</summary>
     public static bool IsUp(Client.Api.Health health) => health.Status is "ok" or "degraded";
 
     /// <summary>Returns the health of each component. The overall status is that of the least healthy component.</summary>

@@ -6,7 +6,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Host.Api.Health;
 
-/// <summary>Checks that a stopped peer could bind its configured ports.</summary>
+/// <summary>Checks that a stopped peer would be able to bind its configured ports if it were started.</summary>
 internal static class PortFindings
 {
     private const string TcpListenState = "0A";

@@ -12,7 +12,8 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Host.Api.Health;
 
 /// <summary>
-/// Diagnoses a peer that is stopped or fails to start. A minimal libp2p host with a temporary key dials the bootstrap peers and reads their clocks.
+/// Diagnoses a peer that is stopped or fails to start. To check the network, it starts a minimal libp2p host with a temporary key, dials the bootstrap peers
+/// and reads their clocks.
 /// </summary>
 /// <param name="dataDirectory">The peer's data directory.</param>
 /// <param name="stores">The manifest that declares the keys and databases to check.</param>
@@ -111,7 +112,9 @@ internal sealed class StoppedPeerDiagnosis(
         }
     }
 
-    /// <summary>Returns a message suffix that quotes the last line of the background log if that line is an error, or an empty string otherwise.</summary>
+    /// <summary>
+    /// Returns text that quotes the last line of the background peer's log, for appending to a message. Returns an empty string if that line is not an error.
+    /// </summary>
     private string DescribeLastLogError()
     {
         var log = Path.Combine(dataDirectory, BackgroundFiles.LogFileName);

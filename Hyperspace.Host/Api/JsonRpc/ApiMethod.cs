@@ -6,7 +6,9 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>Sends notifications to the client that made a call. Not available for plain HTTP calls, where handlers receive null.</summary>
+/// <summary>
+/// Sends notifications to the client that made a call. Plain HTTP calls cannot carry notifications, so their handlers receive null instead of a sink.
+/// </summary>
 internal interface INotificationSink
 {
     /// <summary>A token that is canceled when the client's connection closes.</summary>
@@ -40,7 +42,7 @@ internal sealed class ApiMethod
     public bool IsRepeatable => _request.IsDefined(typeof(RepeatableAttribute));
 
     /// <summary>
-    /// The description of the method's request record. It is loaded on first use, because loading it for all methods would slow down startup.
+    /// The metadata of the method's request record. The metadata is loaded on first use, because loading it for all methods would slow down startup.
     /// </summary>
     public ApiRecord Request => ApiRecord.For(_request);
 

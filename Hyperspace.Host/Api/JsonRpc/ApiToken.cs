@@ -12,7 +12,7 @@ internal sealed class ApiToken
 
     private ApiToken(string token) => _hash = Hash(token);
 
-    /// <summary>Declares the token file.</summary>
+    /// <summary>Lists the token file as one of the files in the data directory.</summary>
     public static StoreManifest Manifest =>
         new(new DataFile(PeerLocation.TokenFileName, DataFileUses.Export) { EnsureCreated = directory => LoadOrCreate(directory) });
 

@@ -133,8 +133,8 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     }
 
     /// <summary>
-    /// Continues the trace in a call's <c>_meta</c>, following the MCP convention. A WebSocket can stay open for days and carry many traces, so the
-    /// <c>traceparent</c> of its HTTP request does not apply to individual calls.
+    /// Continues the trace that a call specifies in its <c>_meta</c> parameter, as in MCP. The <c>traceparent</c> HTTP header is not enough, because one
+    /// WebSocket can stay open for days and carry calls from many traces.
     /// </summary>
     private static TraceActivity? ContinueTrace(JsonElement parameters, string method)
     {

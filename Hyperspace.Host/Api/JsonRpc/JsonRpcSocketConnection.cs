@@ -4,8 +4,8 @@ using System.Threading.Channels;
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>
-/// Serves JSON-RPC on one WebSocket connection. Calls run concurrently up to a limit that includes unsent replies, and a single writer sends all messages. A
-/// slow client can lose notifications but never replies.
+/// Serves JSON-RPC on one WebSocket connection. A limited number of calls run concurrently, and a call counts toward the limit until its reply is sent. A
+/// single writer sends all messages. If the client reads too slowly, notifications can be dropped, but replies never are.
 /// </summary>
 internal sealed class JsonRpcSocketConnection(WebSocket socket, CancellationToken aborted) : INotificationSink, IDisposable
 {

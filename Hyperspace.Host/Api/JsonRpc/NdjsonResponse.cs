@@ -4,8 +4,9 @@ using Microsoft.AspNetCore.Http;
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>
-/// Streams the response to a POST as newline-delimited JSON, for clients without a WebSocket. Notifications are sent as they occur, followed by the reply. The
-/// response stays open while the call has subscriptions. A slow client can lose notifications but never the reply.
+/// Streams the response to a POST as newline-delimited JSON, for clients without a WebSocket. Notifications are sent as they occur, followed by the reply. If
+/// the call subscribed to topics, the response stays open for as long as those subscriptions last. If the client reads too slowly, notifications can be
+/// dropped, but the reply never is.
 /// </summary>
 internal sealed class NdjsonResponse(HttpContext context, CancellationToken stopping) : INotificationSink
 {

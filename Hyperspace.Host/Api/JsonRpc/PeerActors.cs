@@ -6,7 +6,10 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>Sends requests to the peer's actors on behalf of the local API, and converts a <see cref="Refusal"/> to the call's JSON-RPC error.</summary>
+/// <summary>
+/// Sends requests to the peer's actors on behalf of the local API. If an actor replies with a <see cref="Refusal"/>, the API call fails with the matching
+/// JSON-RPC error.
+/// </summary>
 internal sealed class PeerActors(IReadOnlyActorRegistry registry)
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);

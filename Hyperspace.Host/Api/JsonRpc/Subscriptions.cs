@@ -3,7 +3,9 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>A client's subscriptions, limited in number and to one per topic. This type is thread-safe.</summary>
+/// <summary>
+/// A client's topic subscriptions. A client can subscribe to a limited number of topics, and to each topic only once. This type is thread-safe.
+/// </summary>
 internal sealed class Subscriptions
 {
     private readonly Dictionary<string, Task<IDisposable>> _byTopic = new(StringComparer.Ordinal);

@@ -10,8 +10,8 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// Stores the peer's recent events and notifies watching clients at most a few times per second. There is no queue per client. A slow client receives the
-/// latest events and the number of calls that were skipped.
+/// Stores the peer's recent events and sends them to subscribed clients at most a few times per second. There is no queue per client. A client that falls
+/// behind receives only the latest events, plus the number of tool calls that it missed.
 /// </summary>
 internal sealed class ActivityActor : HandlerActor, IWithTimers
 {
@@ -96,7 +96,7 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
         Context.System.EventStream.Subscribe(Self, typeof(SessionStepDone));
     }
 
-    /// <summary>Returns the provider's peer id from a tool id, or null if the provider is this peer or the name is not a tool id.</summary>
+    /// <summary>Extracts the provider's peer id from a tool id. Returns null if the provider is this peer or the string is not a tool id.</summary>
     private string? GetRemoteProvider(string name) =>
         name.IndexOf('/', StringComparison.Ordinal) is var end and > 0 && PeerId.TryParse(name[..end], out var peer) && peer.ToString() is var id && id != _self
             ? id

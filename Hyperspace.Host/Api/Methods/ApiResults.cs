@@ -171,7 +171,7 @@ internal static class ApiResults
             Open = channel.Open,
         };
 
-    /// <summary>Returns the API name of an enum value, which is its single-word name in lowercase.</summary>
+    /// <summary>Returns an enum value's name in lowercase, as the API uses it. The name must be a single word.</summary>
     public static string FormatEnum<T>(T value)
         where T : struct, Enum => value.ToString().ToLowerInvariant();
 
@@ -185,7 +185,7 @@ internal static class ApiResults
         new(budget.Max.ToDecimal(), budget.Spent.ToDecimal(), budget.Reserved.ToDecimal(), budget.Remaining.ToDecimal(), budget.Max.Currency.Code);
 
     /// <summary>
-    /// Returns whether a string starts and ends like JSON. This check avoids parser exceptions, which cost more than building the rest of a reply.
+    /// Returns whether a string starts and ends like JSON. Checking first avoids a parser exception, which takes longer than building the rest of the reply.
     /// </summary>
     public static bool LooksLikeJson(ReadOnlySpan<char> text) =>
         text.Trim() switch

@@ -6,7 +6,9 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>The notes that <c>learning.context</c> returns alongside the playbook and exemplars, within the same token budget.</summary>
+/// <summary>
+/// The notes from distributed memory that <c>learning.context</c> returns with the playbook and example runs. All three share one token budget.
+/// </summary>
 /// <param name="Notes">The notes, most relevant first.</param>
 /// <param name="Tokens">The total number of tokens in the notes.</param>
 internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int Tokens)

@@ -14,8 +14,8 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed record DashboardSession(string Cookie, string PageKey, DateTimeOffset ExpiresAt);
 
 /// <summary>
-/// Authenticates browsers for the dashboard. A short-lived, single-use login code is exchanged for a session that lasts several hours. Sessions are signed
-/// rather than stored, and become invalid when the secret changes. This type is thread-safe.
+/// Authenticates browsers for the dashboard. A browser exchanges a short-lived, single-use login code for a session that lasts several hours. Sessions are
+/// signed rather than stored, so they become invalid when the signing key changes. This type is thread-safe.
 /// </summary>
 /// <param name="secret">The key that signs sessions.</param>
 /// <param name="time">The clock.</param>
@@ -62,7 +62,7 @@ internal sealed class DashboardAuthenticator(byte[] secret, TimeProvider time, F
         return new DashboardSession($"{name}.{Sign("session", name)}", Sign("page", name), end);
     }
 
-    /// <summary>Returns the expiry time of a cookie's session, or null if the cookie is invalid or expired.</summary>
+    /// <summary>Returns the time at which the session in a cookie expires, or null if the cookie is invalid or has expired.</summary>
     public DateTimeOffset? GetExpiry(string? cookie) =>
         GetVerifiedSessionName(cookie) is { } name
         && long.TryParse(name[..name.IndexOf('.', StringComparison.Ordinal)], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
@@ -71,7 +71,10 @@ internal sealed class DashboardAuthenticator(byte[] secret, TimeProvider time, F
             ? end
             : null;
 
-    /// <summary>Returns whether a page key belongs to the cookie's session and that session has not expired.</summary>
+    /// <summary>
+    /// Returns whether a cookie holds an unexpired session and the page key matches that session. The page key is a second credential that only the dashboard
+    /// page knows.
+    /// </summary>
     public bool IsValidPageKey(string? cookie, string pageKey) =>
         GetExpiry(cookie) is not null && AreEqual(Sign("page", GetVerifiedSessionName(cookie)!), pageKey);
 

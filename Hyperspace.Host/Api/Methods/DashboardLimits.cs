@@ -12,6 +12,6 @@ internal static class DashboardLimits
     /// <summary>The time after which a browser's dashboard session expires.</summary>
     public static readonly TimeSpan SessionLifetime = TimeSpan.FromHours(12);
 
-    /// <summary>The maximum number of recent events that a peer retains, which is also the maximum per node.watch notification.</summary>
+    /// <summary>The maximum number of recent events that a peer retains. One <c>node.watch</c> notification contains at most this many events.</summary>
     public const int MaxEvents = 100;
 }

@@ -7,7 +7,9 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>Implements the <c>micropayments.fetch</c> API method and <c>bridge.settleMPP</c>, which completes a fetch whose payment was deferred.</summary>
+/// <summary>
+/// Implements the <c>micropayments.fetch</c> and <c>bridge.settleMPP</c> API methods. The second method completes a fetch whose payment was deferred.
+/// </summary>
 internal static class FetchMethods
 {
     // A fetch sends its request up to six times and calls Stripe twice, with session and journal operations in between.

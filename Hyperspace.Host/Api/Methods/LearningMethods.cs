@@ -139,7 +139,9 @@ internal static class LearningMethods
             ),
         ];
 
-    /// <summary>Lists the known task types from gossip subscriptions. A peer that follows a task type subscribes to its topic.</summary>
+    /// <summary>
+    /// Lists the task types that this peer or its connected peers follow. Each task type has a gossip topic, so the list is derived from topic subscriptions.
+    /// </summary>
     private static IReadOnlyList<Dto.KnownTaskType> ListTaskTypes(Dto.LearningTaskTypes request, IPubSub gossip)
     {
         var localTopics = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);

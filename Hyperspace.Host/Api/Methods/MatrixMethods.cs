@@ -7,7 +7,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>Implements the <c>matrix.*</c> API methods, which search all known capabilities and record votes on the results.</summary>
+/// <summary>Implements the <c>matrix.*</c> API methods, which search all known tools, skills and agents, and record feedback on the search results.</summary>
 internal static class MatrixMethods
 {
     public static IEnumerable<ApiMethod> All(PeerActors actors) =>

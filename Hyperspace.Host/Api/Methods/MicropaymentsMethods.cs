@@ -122,7 +122,9 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
         );
     }
 
-    /// <summary>Raises a channel's deposit to the given total, unless the channel has been replaced since it was read.</summary>
+    /// <summary>
+    /// Raises a channel's deposit to the given total. The deposit is not raised if a new channel has replaced this one since the caller read its state.
+    /// </summary>
     private async Task<Dto.Channel> RaiseDepositAsync(PayerChannelView current, ulong depositMicro, CancellationToken cancellationToken)
     {
         var topUp = new PayerChannelCommands.TopUp(current.ChannelKey, depositMicro, current.ChannelId) { ExpectedDepositMicro = current.Deposit.MicroUnits };
@@ -151,7 +153,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
         );
     }
 
-    /// <summary>Returns the key and currency of the current outgoing channel with the given id.</summary>
+    /// <summary>Finds the outgoing channel with the given id, and returns its currency and the key that addresses its actor.</summary>
     private async Task<(ChannelKey Key, Currency Currency)> ResolveChannelKeyAsync(string channelId, CancellationToken cancellationToken)
     {
         if (_keyCache.TryGetValue(channelId, out var cached))

@@ -9,8 +9,8 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// Provides a summary of the connected peers for clients that poll frequently. Each request pings a limited number of peers in the background, oldest
-/// measurement first, so the cost does not grow with the number of peers.
+/// Provides a summary of the connected peers for clients that poll frequently. Each request pings only a limited number of peers in the background, so its cost
+/// does not grow with the number of peers. The peers with the oldest latency measurements are pinged first.
 /// </summary>
 internal sealed class NeighborMonitor(ISwitch network, PingService ping, PeerActors actors, TimeProvider time)
 {

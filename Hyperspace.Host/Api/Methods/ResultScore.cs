@@ -4,8 +4,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// Scores a tool's result from 0 to 1, for use as a run's reward. In learning, 0 counts against the tool, 1 counts in its favor, and <see cref="Neutral"/> has
-/// no effect.
+/// Scores a tool's result from 0 to 1, for use as a run's reward. When peers learn from the run, a score of 0 counts against the tool and 1 counts in its
+/// favor. The <see cref="Neutral"/> score has no effect.
 /// </summary>
 internal static class ResultScore
 {
@@ -13,8 +13,8 @@ internal static class ResultScore
     public const double Neutral = 0.5;
 
     /// <summary>
-    /// Returns the score that a successful result declares, if any. Otherwise returns 0 if the tool failed or found nothing, <see cref="Neutral"/> if it
-    /// returned no output, and 1 in all other cases.
+    /// Computes the score of a tool's result. If the result is successful and has its own <c>score</c> property, returns that value. Otherwise returns 0 if the
+    /// tool failed or found nothing, <see cref="Neutral"/> if it returned no output, and 1 in all other cases.
     /// </summary>
     /// <param name="ok">Whether the tool call succeeded.</param>
     /// <param name="content">The tool's text output.</param>
@@ -64,8 +64,9 @@ internal static class ResultScore
     }
 
     /// <summary>
-    /// Detects results that contain only empty collections, plus flags, a status, echoed parameters, or counts that include a 0. For example,
-    /// <c>{"results":[]}</c> and <c>{"query":"x","total":0,"page":1,"hits":[]}</c> are empty, but <c>{"text":"…","links":[]}</c> is not.
+    /// Detects results in which a tool found nothing. In such a result, every collection is empty. The remaining values can only be flags, a status, echoed
+    /// parameters, or counts of which at least one is 0. For example, <c>{"results":[]}</c> and <c>{"query":"x","total":0,"page":1,"hits":[]}</c> are empty,
+    /// but <c>{"text":"…","links":[]}</c> is not.
     /// </summary>
     private sealed class EmptyResultDetector(JsonDocument? parameters)
     {

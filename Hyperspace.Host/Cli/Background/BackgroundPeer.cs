@@ -39,8 +39,8 @@ internal static partial class BackgroundPeer
         StartAsync(dataDirectory, arguments, [], cancellationToken);
 
     /// <summary>
-    /// Starts a background peer with the options saved from its last start. If a default port is in use, the peer uses a free port for this run only, and
-    /// clients find it through the data directory.
+    /// Starts a background peer with the options saved from its last start. If a default port is in use, the peer uses a free port until it stops. Clients read
+    /// that port from the data directory.
     /// </summary>
     /// <inheritdoc cref="StartAsync(string, IEnumerable{string}, CancellationToken)"/>
     public static Task<bool> StartWithSavedOptionsAsync(string dataDirectory, CancellationToken cancellationToken)
@@ -61,8 +61,8 @@ internal static partial class BackgroundPeer
     }
 
     /// <summary>
-    /// Returns environment variables that replace occupied default ports with free ports. Command-line options are unsuitable because they would be saved, and
-    /// the peer would never return to its default ports.
+    /// Returns environment variables that make the peer use a free port wherever a default port is occupied. Command-line options are not used for this,
+    /// because they are saved and would also apply to every later start.
     /// </summary>
     /// <param name="variable">
     /// Returns a variable's value from the environment or the configuration file. Variables that are already set are not overridden.

@@ -16,8 +16,9 @@ namespace Hyperspace.Host.Cli.Backups;
 internal sealed record BackupManifest(int Version, string PeerId, DateTimeOffset CreatedAt);
 
 /// <summary>
-/// Backs up a data directory (keys, settings and databases) to a ZIP archive and restores it. Each database is snapshotted with SQLite's online backup, so the
-/// peer can keep running and writing. The payments database is copied last, so that it contains every payment that the other databases refer to.
+/// Backs up a data directory (keys, settings and databases) to a ZIP archive, and restores it from such an archive. Each database is copied with SQLite's
+/// online backup, so the peer can keep running and writing. The payments database is copied last, so that it contains every payment that the other databases
+/// refer to.
 /// </summary>
 internal static class Backup
 {
@@ -161,7 +162,7 @@ internal static class Backup
         to.Flush(flushToDisk: true);
     }
 
-    /// <summary>Deletes snapshot folders that killed backups left behind more than a day ago.</summary>
+    /// <summary>Deletes temporary snapshot folders that are more than a day old. Such folders remain when a backup process is killed.</summary>
     private static void DeleteAbandonedSnapshots(string dataDirectory)
     {
         foreach (

@@ -9,7 +9,7 @@ using Hyperspace.Host.Process;
 
 namespace Hyperspace.Host.Cli.Backups;
 
-/// <summary>The key files that another process of the same peer needs from the data directory, bundled into one export file.</summary>
+/// <summary>A peer's key files, bundled into one export file. Another process needs these keys to run as the same peer.</summary>
 /// <param name="Version">The version of the export format.</param>
 /// <param name="PeerId">The ID of the peer that owns the keys.</param>
 /// <param name="Files">The file contents, by file name.</param>

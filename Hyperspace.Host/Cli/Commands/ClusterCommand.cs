@@ -136,7 +136,9 @@ internal static class ClusterCommand
         );
     }
 
-    /// <summary>Returns a process's state. Scripts depend on the JSON values, so those differ from the table's labels.</summary>
+    /// <summary>
+    /// Returns a process's state as a table label and as a JSON value. The two differ because scripts depend on the JSON values, which therefore cannot change.
+    /// </summary>
     private static (string Label, string Json) GetState(ProcessInfo member) =>
         member.IsUnresponsive ? ("unresponsive", "silent")
         : member.IsLeader ? ("leader", "runs the peer")

@@ -4,8 +4,8 @@ using Hyperspace.Host.Cli.Common;
 namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>
-/// The <c>hyperspace completion SHELL</c> command, which prints a shell completion script from the Completion folder. The script queries the program through
-/// the parser's <c>[suggest:POSITION]</c> directive, so it stays current when commands and options change.
+/// The <c>hyperspace completion SHELL</c> command, which prints a shell completion script from the Completion folder. The script asks this program for
+/// suggestions through the parser's <c>[suggest:POSITION]</c> directive. It therefore needs no update when commands or options change.
 /// </summary>
 internal static class CompletionCommand
 {

@@ -86,7 +86,7 @@ internal static class DoctorCommand
         }
     }
 
-    /// <summary>Requests a diagnosis from the peer on a data directory, or returns null if no peer responds correctly.</summary>
+    /// <summary>Requests a diagnosis from the peer that uses a data directory. Returns null if there is no valid response.</summary>
     private static async Task<Diagnosis?> GetDiagnosisAsync(string data, CancellationToken cancellationToken)
     {
         try
@@ -105,7 +105,10 @@ internal static class DoctorCommand
         }
     }
 
-    /// <summary>Returns the current command line if it has any <c>start</c> options, or otherwise the options of the peer's last start.</summary>
+    /// <summary>
+    /// Returns the <c>start</c> options to diagnose. Uses the current command line if it has any such options, and otherwise the options of the peer's last
+    /// start.
+    /// </summary>
     private static ParseResult GetEffectiveStartOptions(ParseResult parsed, StartOptions options, string data) =>
         options.All.Any(option => parsed.GetResult(option) is { Implicit: false })
             ? parsed

@@ -9,7 +9,9 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The commands for the <c>selfImproving.*</c> and <c>learning.*</c> methods, except <c>playbook</c>.</summary>
+/// <summary>
+/// The CLI commands that call the <c>selfImproving.*</c> and <c>learning.*</c> API methods. The <c>playbook</c> command is defined separately.
+/// </summary>
 internal static class LearningCommands
 {
     public static IEnumerable<Command> All() => [TaskTypes(), Follow(), Trajectories(), Trajectory(), Curriculum(), Context(), Record(), Reflect()];
@@ -201,8 +203,8 @@ internal static class LearningCommands
     }
 
     /// <summary>
-    /// Formats a context as text for people and models. Bullets come first, one per line, best first, in the form used for token counting. Each exemplar
-    /// follows with its input, steps and output.
+    /// Formats a learning context as text for people and models. Playbook entries come first, one per line and best first, in the same format that is used to
+    /// count their tokens. Each example run follows with its input, steps and output.
     /// </summary>
     internal static string FormatContext(JsonObject context)
     {

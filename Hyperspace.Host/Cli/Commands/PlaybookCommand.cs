@@ -22,7 +22,7 @@ internal static class PlaybookCommand
     internal const string EmptyPlaybookMessage =
         "The playbook is empty. Record runs of this task type with 'hyperspace record', or follow it with 'hyperspace follow'.";
 
-    /// <summary>Formats bullets as <c>[id] helpful=N harmful=N :: text</c> lines under <c>## SECTION</c> headings, for people and models.</summary>
+    /// <summary>Formats playbook entries as <c>[id] helpful=N harmful=N :: text</c> lines under <c>## SECTION</c> headings, for people and models.</summary>
     internal static string FormatBullets(JsonArray bullets)
     {
         var sections = bullets

@@ -15,7 +15,7 @@ namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>
 /// The <c>hyperspace task serve</c> command, which executes tasks with an external program. The program reads the task as one line of JSON from stdin and
-/// writes the result to stdout. A nonzero exit code fails the task, with the end of stderr as the error message.
+/// writes the result to stdout. If the exit code is not zero, the task fails, and the last part of stderr becomes the error message.
 /// </summary>
 internal static class ServeCommand
 {
@@ -81,7 +81,8 @@ internal static class ServeCommand
     }
 
     /// <summary>
-    /// Serves tasks and reconnects when the peer restarts. Running programs continue during a restart, and their results are submitted when the peer is back.
+    /// Runs the external program for each task, and reconnects when the peer restarts. A program that is running continues during the restart, and its result
+    /// is submitted when the peer is back.
     /// </summary>
     private sealed class Server(string data, JsonObject terms, string[] program)
     {
@@ -106,7 +107,8 @@ internal static class ServeCommand
         }
 
         /// <summary>
-        /// Returns whether an exception means that the peer is temporarily unavailable. Errors that the peer returns have an error code and do not count.
+        /// Returns whether an exception means that the peer is temporarily unavailable. Returns false for an exception with an error code, because such an
+        /// error is a response from the peer.
         /// </summary>
         private static bool IsPeerUnavailable(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null };
 

@@ -114,7 +114,9 @@ internal static class StartCommand
         return 0;
     }
 
-    /// <summary>Starts the peer. Returns null if the process was stopped while it was a follower, which is a normal exit.</summary>
+    /// <summary>
+    /// Starts the peer. Returns null if the process was stopped while it was still waiting to become the cluster's leader. That case is a normal exit.
+    /// </summary>
     private static async Task<PeerProcess?> StartAsync(PeerOptions options, int port, LogSettings log, CancellationToken stop)
     {
         var wasFollower = false;

@@ -9,7 +9,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The <c>hyperspace task</c> command, which delegates tasks to other agents and serves their tasks.</summary>
+/// <summary>The <c>hyperspace task</c> command, which delegates tasks to other agents and runs tasks on their behalf.</summary>
 internal static class TaskCommand
 {
     private static readonly TimeSpan LongPollTimeout = TimeSpan.FromMinutes(5);

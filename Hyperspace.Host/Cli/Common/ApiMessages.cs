@@ -9,7 +9,7 @@ namespace Hyperspace.Host.Cli.Common;
 /// <summary>Rewrites the peer's messages for the command line: API methods become commands, and JSON parameters become options.</summary>
 internal static partial class ApiMessages
 {
-    /// <summary>The command that replaces each API method that a message can name.</summary>
+    /// <summary>Maps API method names to the equivalent CLI commands, for the methods that can appear in a message.</summary>
     internal static IReadOnlyDictionary<string, string> CommandsByMethod { get; } =
         new Dictionary<string, string>(StringComparer.Ordinal)
         {
@@ -34,7 +34,9 @@ internal static partial class ApiMessages
             ["tool.unregister"] = "tools remove",
         };
 
-    /// <summary>Returns an error as one escaped line in the command line's terms, with a remedy if a budget was too small.</summary>
+    /// <summary>
+    /// Formats an error as one escaped line, with API names replaced by CLI commands and options. If a budget was too small, adds advice on how to raise it.
+    /// </summary>
     /// <param name="parsed">The command line that caused the error.</param>
     /// <param name="error">The error's message, preceded by its code if it has one.</param>
     public static string FormatError(ParseResult parsed, string error)
@@ -53,7 +55,10 @@ internal static partial class ApiMessages
         };
     }
 
-    /// <summary>Replaces the API's names in a message. Names that the user typed are unchanged, because a tool can be named <c>memory.list</c>.</summary>
+    /// <summary>
+    /// Replaces API method and parameter names in a message with the matching commands and options. Names that the user typed are left unchanged, because a
+    /// tool can have the same name as a method, such as <c>memory.list</c>.
+    /// </summary>
     public static string Translate(ParseResult parsed, string message)
     {
         var withCommands = MethodPattern()
@@ -69,7 +74,7 @@ internal static partial class ApiMessages
             parsed.Tokens.Any(token => token.Type == TokenType.Argument && token.Value.Contains(match.Groups["name"].Value, StringComparison.Ordinal));
     }
 
-    /// <summary>Returns the option or argument of a command that sets an API parameter, or null if the command has none.</summary>
+    /// <summary>Returns the command's option or argument that corresponds to an API parameter, or null if there is none.</summary>
     private static string? FindOption(Command command, string parameter)
     {
         var name = (command.GetPath(), parameter) switch

@@ -64,7 +64,9 @@ internal static class CommonOptions
         string progressMessage = DefaultProgressMessage
     ) => command.WithApiCall(call, (_, result) => print(result), exitCode, progressMessage);
 
-    /// <summary>Sets a handler that calls the running peer and prints the result, for output that depends on the parsed options.</summary>
+    /// <summary>
+    /// Sets a command's handler to call the running peer and print the result. Use this overload when the output depends on the parsed options.
+    /// </summary>
     public static Command WithApiCall(
         this Command command,
         Func<ParseResult, ApiClient, CancellationToken, Task<JsonNode?>> call,

@@ -5,8 +5,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>
-/// Rejects arguments that look like options. The parser treats an unknown option as an argument, so a misspelled <c>--dryrun</c> would otherwise be added to a
-/// playbook as a lesson. Everything after <c>--</c> is accepted as an argument.
+/// Rejects arguments that look like options, because the parser treats an unknown option as an argument. Without this check, a typo such as <c>--dryrun</c>
+/// could be added to a playbook as a lesson. Everything after <c>--</c> is accepted as an argument.
 /// </summary>
 internal static partial class MisspelledOptions
 {
@@ -40,7 +40,10 @@ internal static partial class MisspelledOptions
         }
     }
 
-    /// <summary>Returns an error message that suggests the command or option closest to the first unmatched token, or null if none is close.</summary>
+    /// <summary>
+    /// Returns an error message that suggests a correction for the first unrecognized word on the command line. Returns null if no command or option has a
+    /// similar name.
+    /// </summary>
     public static string? GetSuggestion(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;

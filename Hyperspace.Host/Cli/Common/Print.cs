@@ -78,7 +78,8 @@ internal static class Print
 
     /// <summary>
     /// Escapes untrusted text so that it stays on one line and cannot control the terminal. Line breaks, other control characters, invisible characters and
-    /// bidirectional overrides become escape sequences. The zero-width joiners that some scripts need are preserved. <c>--json</c> prints the exact text.
+    /// bidirectional overrides become escape sequences. Zero-width joiners are preserved, because some writing systems need them. Users can pass <c>--json</c>
+    /// to get the exact text.
     /// </summary>
     internal static string EscapeLine(string text)
     {

@@ -6,7 +6,8 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>
-/// Saves the binary content of a result to files. File names are generated locally, never taken from the provider, and existing files are never overwritten.
+/// Saves the binary content of a tool's result to files. File names are generated locally and never taken from the tool's provider. Existing files are never
+/// overwritten.
 /// </summary>
 internal static class ResultFiles
 {
@@ -32,7 +33,10 @@ internal static class ResultFiles
         ["text/plain"] = ".txt",
     }.ToFrozenDictionary(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Creates the <c>--out</c> option. Its validator creates the directory, so that an invalid path fails before anything is paid.</summary>
+    /// <summary>
+    /// Creates the <c>--out</c> option. The output directory is created while the option is validated, so an invalid path is reported before any payment is
+    /// made.
+    /// </summary>
     public static Option<DirectoryInfo?> CreateOutOption()
     {
         var option = new Option<DirectoryInfo?>("--out")

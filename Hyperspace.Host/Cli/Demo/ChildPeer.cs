@@ -33,7 +33,9 @@ internal sealed record ChildPeerOptions(
     /// <summary>Environment variables to set in addition to those inherited from this process.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The maximum time to wait for the peer to become ready. For a cluster process, this includes the time spent as a follower.</summary>
+    /// <summary>
+    /// The maximum time to wait for the peer to become ready. In a cluster, this includes the time that the process waits to become the leader.
+    /// </summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>Whether the peer's local tools are enabled. Without them, the peer discovers only tools that other peers offer.</summary>
@@ -136,7 +138,7 @@ internal sealed class ChildPeer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Makes the process crash, as with kill -9, when it reaches a fault point. The peer must have been started with fault injection enabled.
+    /// Makes the process crash, as with kill -9, when it reaches the named point in the code. The peer must have been started with fault injection enabled.
     /// </summary>
     public void CrashAt(string point)
     {

@@ -5,7 +5,7 @@ using Spectre.Console;
 
 namespace Hyperspace.Host.Cli.Demo;
 
-/// <summary>The <c>hyperspace demo</c> command, which runs the full protocol loop on three local peers.</summary>
+/// <summary>The <c>hyperspace demo</c> command, which shows three local peers discovering a tool, paying for it and learning from each other's runs.</summary>
 internal static class DemoCommand
 {
     public static Command Create()

@@ -7,9 +7,9 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Demo;
 
 /// <summary>
-/// Runs the protocol loop on three real peers. B sells search over the project's docs. C fails on its own. A explores, pays and records its runs, and gossip
-/// delivers them to C. C then answers both its earlier questions and new ones with a single call each. Every step verifies its result and throws
-/// <see cref="CommandException"/> on failure.
+/// Runs the demo on three real peers, named A, B and C. Peer B sells a tool that searches the project's docs. Peer C first fails to answer some questions on
+/// its own. Peer A then experiments with the tool, pays for its calls and records its runs, which reach C by gossip. Finally, C answers its earlier questions
+/// and new ones with a single call each. Every step verifies its result and throws <see cref="CommandException"/> on failure.
 /// </summary>
 internal sealed class DemoScenario(string directory, string documents, Action<DemoStep> onStep)
 {

@@ -11,9 +11,9 @@ internal sealed record Question(string Text, string Answer);
 internal sealed record Attempt(Question Question, bool Solved, string Parameters, bool FromExperience, decimal Spent, double InvokeMs, string TrajectoryId);
 
 /// <summary>
-/// A demo agent with a fixed policy and no model, so that any improvement comes from the network alone. The agent requests the task's context from its peer and
-/// imitates a successful exemplar if there is one. Otherwise it calls the best discovered tool with default parameters, and retries with the other values that
-/// the tool's schema allows.
+/// A demo agent that follows fixed rules and uses no model, so that any improvement comes from the network alone. The agent asks its peer for example runs and
+/// imitates a successful one if possible. Otherwise it calls the best discovered tool with default parameters, and retries with the other values that the
+/// tool's schema allows.
 /// </summary>
 internal sealed class DocsAgent(ChildPeer peer)
 {
@@ -95,7 +95,8 @@ internal sealed class DocsAgent(ChildPeer peer)
     }
 
     /// <summary>
-    /// Returns the parameters of the best exemplar that used the tool, with the current question substituted, or null if there is no such exemplar.
+    /// Copies the parameters from the best example run that used the tool, and replaces that run's question with the current one. Returns null if there is no
+    /// such run.
     /// </summary>
     private static JsonObject? FromExemplar(JsonArray exemplars, Question question, JsonNode tool)
     {
@@ -118,8 +119,8 @@ internal sealed class DocsAgent(ChildPeer peer)
     }
 
     /// <summary>
-    /// Generates parameter sets from the tool's schema. The first set passes the question as every required parameter. Each further set adds one non-default
-    /// value of an optional enum.
+    /// Generates sets of parameters to try, based on the tool's schema. The first set uses the question as the value of every required parameter. Each further
+    /// set also gives one optional enum parameter a non-default value.
     /// </summary>
     private static IEnumerable<JsonObject> FromSchema(Question question, JsonNode tool)
     {

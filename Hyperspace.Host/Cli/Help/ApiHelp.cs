@@ -3,7 +3,7 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Cli.Help;
 
-/// <summary>Derives the help of an option or argument from the API parameter that receives its value.</summary>
+/// <summary>Builds the help text of a CLI option or argument from the documentation of the matching API parameter.</summary>
 internal static class ApiHelp
 {
     /// <summary>Returns the description of a request's member, with its range and default value.</summary>

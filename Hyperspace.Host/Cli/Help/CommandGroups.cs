@@ -1,6 +1,9 @@
 namespace Hyperspace.Host.Cli.Help;
 
-/// <summary>The groups of top-level commands in <c>hyperspace --help</c>. Commands are listed by name, so that this type does not load their code.</summary>
+/// <summary>
+/// The groups of top-level commands in <c>hyperspace --help</c>. Commands are referenced by name only, so that using this type does not load the commands'
+/// code.
+/// </summary>
 internal static class CommandGroups
 {
     /// <summary>The groups and their commands, in display order.</summary>

@@ -47,7 +47,7 @@ internal static class HelpText
         return text.ToString();
     }
 
-    /// <summary>Returns the first sentence of a command's description, which is the command's line in a list of commands.</summary>
+    /// <summary>Returns the first sentence of a command's description, for display in a list of commands.</summary>
     public static string GetSummary(Command command) => command.Description!.Split(". ")[0].TrimEnd('.');
 
     private static IEnumerable<Command> GetAncestors(Command command) => command.Parents.OfType<Command>().SelectMany(p => GetAncestors(p).Prepend(p));
@@ -83,7 +83,7 @@ internal static class HelpText
         return $"{names} <{(choices.Length > 0 ? choices : option.Name.Split('-')[^1])}>";
     }
 
-    /// <summary>Returns a symbol's description with the parser's default value, unless the description already states the default.</summary>
+    /// <summary>Returns the description of an option or argument, and adds its default value unless the description already states it.</summary>
     private static string Describe(Symbol symbol, object? defaultValue)
     {
         var description = symbol.Description!;
@@ -112,7 +112,7 @@ internal static class HelpText
         }
     }
 
-    /// <summary>Appends a paragraph to a line that is already filled up to the indent.</summary>
+    /// <summary>Appends a word-wrapped paragraph. The current line must already extend to the indent column.</summary>
     private static void AppendWrapped(StringBuilder text, string paragraph, int indent, int width)
     {
         var column = indent;

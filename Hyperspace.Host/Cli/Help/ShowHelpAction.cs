@@ -5,7 +5,9 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Help;
 
-/// <summary>The action of <c>--help</c>. It replaces the action of System.CommandLine, whose layout has no public extension points.</summary>
+/// <summary>
+/// Prints the help for <c>--help</c>. This action replaces the built-in one, because System.CommandLine has no public way to customize the help layout.
+/// </summary>
 internal sealed class ShowHelpAction : SynchronousCommandLineAction
 {
     private const int MinWidth = 60;

@@ -5,7 +5,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Mcp;
 
-/// <summary>An MCP client that stores its configuration in a JSON file.</summary>
+/// <summary>Describes an MCP client and the JSON file in which it stores its configuration.</summary>
 /// <param name="Name">The client name that <c>hyperspace mcp install</c> accepts.</param>
 /// <param name="Title">The client's display name.</param>
 /// <param name="File">The path of the client's configuration file.</param>

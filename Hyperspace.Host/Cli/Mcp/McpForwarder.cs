@@ -17,8 +17,8 @@ namespace Hyperspace.Host.Cli.Mcp;
 internal sealed class PeerUnreachableException(string message) : Exception(message);
 
 /// <summary>
-/// Forwards MCP messages to the peer of a data directory, starting the peer if necessary. An undelivered message is retried against the peer that is running at
-/// that time. An interrupted call is retried only if it is idempotent.
+/// Forwards MCP messages to the peer that uses a data directory, starting the peer if necessary. If a message cannot be delivered, the forwarder locates the
+/// peer again and retries. A call that was interrupted after delivery is retried only if it is idempotent.
 /// </summary>
 /// <param name="dataDirectory">The peer's data directory.</param>
 /// <param name="runId">The ID of the run that all calls belong to.</param>
@@ -191,7 +191,9 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
     private static string EncodeHeaderValue(string value) =>
         value.All(c => c is > ' ' and < '\x7f') ? value : $"=?base64?{Convert.ToBase64String(Encoding.UTF8.GetBytes(value))}?=";
 
-    /// <summary>Returns whether a message is safe to deliver twice. Only calls that record or pay without an idempotency key are unsafe.</summary>
+    /// <summary>
+    /// Returns whether a message is safe to deliver twice. A message is unsafe only if it records data or makes a payment and has no idempotency key.
+    /// </summary>
     private static bool IsIdempotent(JsonObject message, string method) =>
         method != "tools/call" || message["params"]?["name"]?.ToString() is "call_tool" or "pay" or "find_tools" or "recall" or "status";
 

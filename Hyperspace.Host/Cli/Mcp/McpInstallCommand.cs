@@ -79,8 +79,8 @@ internal static class McpInstallCommand
     }
 
     /// <summary>
-    /// Returns the command that the client should run. Prefers the short name if the PATH resolves it to this program. Next is the link created by install.sh,
-    /// which outlives the program's own folder, and last the program's full path.
+    /// Returns the command that the MCP client should run. Uses the name <c>hyperspace</c> if the PATH resolves it to this program. Otherwise uses the link
+    /// that install.sh created, which stays valid when the program's folder is replaced. If neither is available, uses the program's full path.
     /// </summary>
     private static (string Command, IReadOnlyList<string> Arguments) GetServerCommand(string dataDirectory)
     {
@@ -101,7 +101,10 @@ internal static class McpInstallCommand
         bool ResolvesToThisProgram(string? path) => File.Exists(path) && (File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path) == file;
     }
 
-    /// <summary>Prints a tool's current description for the user to review, and returns a pin with the fingerprint of exactly that definition.</summary>
+    /// <summary>
+    /// Prints a tool's current description for the user to review, and returns the value for <c>--pin</c>. The value includes a fingerprint of the tool's
+    /// definition, so the user's approval covers only that definition.
+    /// </summary>
     private static async Task<string> CreatePinAsync(string dataDirectory, string id, CancellationToken cancellationToken)
     {
         using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = dataDirectory });

@@ -9,8 +9,8 @@ using Hyperspace.Host.Endpoints.Mcp;
 namespace Hyperspace.Host.Cli.Mcp;
 
 /// <summary>
-/// The stdio transport of <c>hyperspace mcp</c>, which proxies one JSON-RPC message per line to a running peer's <c>/mcp</c> endpoint. The proxy responds to
-/// the handshake itself and forwards all other requests. It never writes anything but JSON-RPC messages to the output.
+/// The stdio transport of <c>hyperspace mcp</c>. It reads one JSON-RPC message per line and forwards the messages to a running peer's <c>/mcp</c> endpoint.
+/// Only the handshake is answered by the proxy itself. The proxy writes nothing but JSON-RPC messages to the output.
 /// </summary>
 /// <param name="input">The reader for messages from the client.</param>
 /// <param name="output">The stream for messages to the client.</param>

@@ -1,6 +1,6 @@
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>Reads lines from a stream with a maximum line length. A line that is too long is skipped and reported as null.</summary>
+/// <summary>Reads lines from a stream and enforces a maximum line length. A line that is too long is discarded, and null is returned in its place.</summary>
 internal static class BoundedLineReader
 {
     private const int ChunkSize = 64 * 1024;

@@ -1,7 +1,8 @@
 namespace Hyperspace.Host.Cli.Net;
 
 /// <summary>
-/// A latency histogram whose buckets grow by 1% each, which gives percentiles for any number of samples in constant memory. This type is not thread-safe.
+/// A latency histogram that estimates percentiles for any number of samples in constant memory. Each bucket is 1% wider than the previous one. This type is not
+/// thread-safe.
 /// </summary>
 internal sealed class LatencyHistogram
 {

@@ -55,7 +55,10 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         return new TopicReply([.. pubSub.GetMesh(topic).Select(p => p.ToString())], [.. pubSub.GetSubscribers(topic).Select(p => p.ToString())]);
     }
 
-    /// <summary>Returns the statistics of a quiet subscription since it started or was last reset.</summary>
+    /// <summary>
+    /// Returns statistics on the messages that a quiet subscription has received since it started or was last reset. A quiet subscription counts messages
+    /// instead of printing them.
+    /// </summary>
     public NetReply GetReceivedStats(NetRequest request)
     {
         var topic = NetCommandDispatcher.Require(request.Topic, "topic");
@@ -112,7 +115,7 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
     }
 
     /// <summary>
-    /// Publishes messages at the given rate, or as fast as peers accept them. Each message is stamped with its send time, so the payloads differ.
+    /// Publishes messages at the given rate or, if no rate is given, as fast as peers accept them. Each message includes its send time, so the payloads differ.
     /// </summary>
     private async Task PublishManyAsync(string topic, int size, int count, double? rate, CancellationToken cancellationToken)
     {

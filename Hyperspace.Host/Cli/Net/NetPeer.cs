@@ -65,7 +65,7 @@ internal sealed class NetPeer : IAsyncDisposable
 
     /// <summary>
     /// Derives a key pair from a number, which is written little-endian at the start of the 32-byte seed. The rust-libp2p examples derive keys the same way, so
-    /// their known peer ids apply.
+    /// the same number gives the same peer id in both.
     /// </summary>
     public static KeyPair CreateKeyFromSeed(ulong seed)
     {

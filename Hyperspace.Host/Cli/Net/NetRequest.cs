@@ -3,7 +3,10 @@ using System.Text.Json.Serialization;
 
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>A command read from standard input, with the fields of all commands. <c>docs/net.md</c> lists the commands.</summary>
+/// <summary>
+/// A command read from standard input. This one record has the fields of every command, and each command uses only some of them. <c>docs/net.md</c> lists the
+/// commands.
+/// </summary>
 internal sealed record NetRequest
 {
     /// <summary>The request id, which can be any JSON value and is echoed in the response.</summary>

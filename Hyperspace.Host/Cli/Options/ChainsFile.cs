@@ -31,7 +31,7 @@ internal static class ChainsFile
     private static readonly JsonDocumentOptions LenientJson = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
     /// <summary>
-    /// Reads the chains from a file. Returns an empty list if <paramref name="file"/> is null and the data directory has no <see cref="Name"/>.
+    /// Reads the chains from a file. Returns an empty list if <paramref name="file"/> is null and the data directory has no <c>chains.json</c> file.
     /// </summary>
     /// <exception cref="CommandException">The file cannot be read or is invalid.</exception>
     public static IReadOnlyList<ChainOptions> Read(string? file, string dataDirectory)

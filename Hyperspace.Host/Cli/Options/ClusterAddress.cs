@@ -9,7 +9,8 @@ namespace Hyperspace.Host.Cli.Options;
 internal static class ClusterAddress
 {
     /// <summary>
-    /// Returns an endpoint with a free port on the local address that routes to the database. The other processes reach the database over the same network.
+    /// Returns an endpoint with a free port on the network interface through which this machine reaches the database. The other processes use the same
+    /// database, so they can reach that network too.
     /// </summary>
     public static ClusterEndpoint FromDatabaseRoute(DatabaseUrl database)
     {
@@ -27,6 +28,8 @@ internal static class ClusterAddress
         }
     }
 
-    /// <summary>Returns an endpoint with a free port on a local address, or on loopback if the address is public.</summary>
+    /// <summary>
+    /// Returns an endpoint with a free port on one of this machine's addresses. If that address is public, uses the loopback address instead.
+    /// </summary>
     public static ClusterEndpoint FromLocalAddress(IPAddress address) => new((PublicAddresses.IsPublic(address) ? IPAddress.Loopback : address).ToString(), 0);
 }

@@ -63,11 +63,16 @@ internal sealed class LocalToolsOption
         };
     }
 
-    /// <summary>The caller's working directory, for tools that read files, or null if it is the home directory or above.</summary>
+    /// <summary>
+    /// The caller's working directory, for tools that read files. Null if the working directory is the home directory or one of its ancestors.
+    /// </summary>
     public static string? WorkingFolder { get; } =
         HyperspaceClientOptions.WorkingFolder(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
 
-    /// <summary>Returns the working directory as the only tool folder, or no folders if it is the home directory or above.</summary>
+    /// <summary>
+    /// Returns the folders that tools may read by default, which is only the working directory. Returns an empty list if the working directory is the home
+    /// directory or one of its ancestors.
+    /// </summary>
     internal static IReadOnlyList<string> GetDefaultFolders(string current, string home) =>
         HyperspaceClientOptions.WorkingFolder(current, home) is { } folder ? [folder] : [];
 

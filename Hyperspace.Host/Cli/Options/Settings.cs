@@ -36,7 +36,7 @@ internal sealed class Settings
     /// <summary>The settings that have been resolved so far.</summary>
     public IReadOnlyList<Setting> Used => _used;
 
-    /// <summary>Returns an option's effective value and the name of its source, for use in error messages.</summary>
+    /// <summary>Returns an option's effective value. Also returns where the value came from, for use in error messages.</summary>
     /// <param name="parsed">The parsed command line.</param>
     /// <param name="option">The option to resolve.</param>
     /// <param name="variable">The name of the option's environment variable, without the <c>HYPERSPACE_</c> prefix.</param>

@@ -5,7 +5,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The <c>start</c> options that configure the Stripe account and card for paying servers that accept cards.</summary>
+/// <summary>The <c>start</c> options that configure a Stripe account and a card, which the peer uses to pay servers that accept cards.</summary>
 internal sealed class StripeOption
 {
     private const int MaxIdLength = 512;

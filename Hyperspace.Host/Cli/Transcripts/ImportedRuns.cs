@@ -2,7 +2,9 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
-/// <summary>Tracks the ids of runs imported from transcripts in a file in the data directory, so that a later import skips them.</summary>
+/// <summary>
+/// Records which runs have been imported from transcripts, so that a later import skips them. The run ids are stored in a file in the data directory.
+/// </summary>
 internal sealed class ImportedRuns(string dataDirectory)
 {
     private readonly string _file = Path.Combine(dataDirectory, HostFiles.ImportedRuns);

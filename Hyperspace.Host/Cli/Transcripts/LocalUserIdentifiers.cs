@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Collects strings that identify the local user, for redaction: the account name, the home folder, and the names, emails and remote URLs in the git
-/// configuration.
+/// Collects strings that identify the local user, so that they can be redacted. These are the account name, the home folder, and the names, emails and remote
+/// URLs in the git configuration.
 /// </summary>
 internal static partial class LocalUserIdentifiers
 {
@@ -24,7 +24,9 @@ internal static partial class LocalUserIdentifiers
         return [Environment.UserName, home, .. files.SelectMany(ReadGitConfig)];
     }
 
-    /// <summary>Returns whether a folder is an absolute local path. A transcript is untrusted and must not cause access to another machine.</summary>
+    /// <summary>
+    /// Returns whether a folder is an absolute path on this machine. Folder names come from untrusted transcripts, so a network path must never be opened.
+    /// </summary>
     private static bool IsLocal(string folder) =>
         Path.IsPathFullyQualified(folder)
         && !folder.StartsWith(@"\\", StringComparison.Ordinal)

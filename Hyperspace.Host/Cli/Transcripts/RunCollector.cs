@@ -7,8 +7,8 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Builds runs from a conversation's events, which must be added in order. Skips requests that were handled without tools, and a final request that has not
-/// ended yet.
+/// Builds runs from a conversation's events, which must be added in order. A request does not become a run if it was handled without tools, or if it is the
+/// last request and is still in progress.
 /// </summary>
 internal sealed partial class RunCollector
 {

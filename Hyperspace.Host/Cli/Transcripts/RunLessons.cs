@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Extracts playbook lessons from one pattern in a run: a call fails, another tool is called, and the identical call then succeeds. Shell commands are
-/// excluded, because a test that passes after an edit teaches nothing.
+/// Extracts playbook lessons from a run. A lesson is found when a call fails, another tool is called, and the failed call then succeeds with the same input.
+/// Shell commands are excluded, because a test that passes after an edit teaches nothing.
 /// </summary>
 internal static class RunLessons
 {

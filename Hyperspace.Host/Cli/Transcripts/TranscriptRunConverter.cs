@@ -55,7 +55,10 @@ internal static partial class TranscriptRunConverter
     /// <summary>Returns whether a tool runs shell commands.</summary>
     public static bool IsShell(string tool) => Shells.Contains(tool);
 
-    /// <summary>Estimates a run's reward from 0 to 1. A transcript can show only the absence of failure, so the reward is at most 0.9.</summary>
+    /// <summary>
+    /// Estimates a run's reward from 0 to 1. A transcript can show that nothing went wrong, but not that the result was correct. The reward is therefore at
+    /// most 0.9.
+    /// </summary>
     public static double EstimateReward(TranscriptRun run) =>
         run.Ending switch
         {
@@ -65,7 +68,10 @@ internal static partial class TranscriptRunConverter
             _ => Math.Round(MaxReward - (FailedCallPenalty * run.Calls.Count(call => !call.Ok) / run.Calls.Count), 2),
         };
 
-    /// <summary>Infers the task type from a known kind of tool, or else from the name of the most frequently called tool.</summary>
+    /// <summary>
+    /// Infers a run's task type from the tools that it called. Well-known tools, such as editors and shells, map to predefined task types. Otherwise the task
+    /// type is the name of the most frequently called tool.
+    /// </summary>
     private static string InferTaskType(TranscriptRun run, PersonalDataRedactor details)
     {
         var known = Kinds.FirstOrDefault(kind => run.Calls.Any(call => kind.Tools.Contains(call.Name))).TaskType;
@@ -124,8 +130,8 @@ internal static partial class TranscriptRunConverter
     }
 
     /// <summary>
-    /// Redacts text and then truncates it, because half a name is still identifying. For long text, only the beginning is scanned, and the end of the scanned
-    /// part is discarded because it may contain a partial name.
+    /// Redacts text and then truncates it. Truncating first could leave part of a name, which would not be redacted but could still identify someone. In long
+    /// text, only the beginning is scanned. The last characters of the scanned part are discarded, because they may contain a partial name.
     /// </summary>
     private static string RedactAndTruncate(string text, PersonalDataRedactor details, int length)
     {

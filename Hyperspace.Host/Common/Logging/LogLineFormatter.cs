@@ -11,8 +11,8 @@ using TraceActivity = System.Diagnostics.Activity;
 namespace Hyperspace.Host.Common.Logging;
 
 /// <summary>
-/// Formats each log event as one line with its UTC time, level, area and message. Only errors with an exception include a stack trace, which text mode writes
-/// on indented lines. Messages can contain untrusted text, so line breaks are replaced to prevent log injection.
+/// Formats each log event as one line with its UTC time, level, area and message. A stack trace is included only for an error that has an exception. In the
+/// text format, the stack trace follows on indented lines. Messages can contain untrusted text, so line breaks are replaced to prevent log injection.
 /// </summary>
 internal sealed class LogLineFormatter(bool isJson, TimeProvider time) : ConsoleFormatter(FormatterName)
 {

@@ -3,8 +3,9 @@ using System.Globalization;
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// The OTLP export settings for one signal, read from the variables in opentelemetry.io/docs/specs/otel/protocol/exporter. They are parsed here because the
-/// SDK's per-signal exporters ignore signal-specific variables and throw on values that other SDKs accept.
+/// The OTLP export settings for one signal (traces, metrics or logs). They are read from the environment variables described at
+/// opentelemetry.io/docs/specs/otel/protocol/exporter. The .NET SDK's own parsing is not used, because its per-signal exporters ignore signal-specific
+/// variables. It also throws on values that other SDKs accept.
 /// </summary>
 /// <param name="Endpoint">The full URL of the collector endpoint.</param>
 /// <param name="IsHttp">Whether to export with <c>http/protobuf</c> instead of <c>grpc</c>.</param>

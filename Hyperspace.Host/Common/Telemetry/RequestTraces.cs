@@ -7,8 +7,8 @@ using TraceActivity = System.Diagnostics.Activity;
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// Creates spans for HTTP requests, following the semantic conventions for servers. ASP.NET Core's built-in spans are not used because they are created for
-/// every request, sampled or not, and cost more per call than all metrics together (ADR-0047).
+/// Creates spans for HTTP requests, following the OpenTelemetry semantic conventions for servers. ASP.NET Core's built-in spans are not used, because they are
+/// created even for requests that are not sampled. They add more overhead per call than all metrics combined (ADR-0047).
 /// </summary>
 internal static class RequestTraces
 {
@@ -19,7 +19,8 @@ internal static class RequestTraces
     private static readonly TraceRateLimiter PublicTraceRate = new(TimeProvider.System);
 
     /// <summary>
-    /// Traces requests to the local API, where the caller's sampling decision applies. Health and metrics probes are not traced because they are repetitive.
+    /// Traces a request to the local API, and respects the caller's decision on whether to sample it. Health and metrics probes are not traced because they are
+    /// repetitive.
     /// </summary>
     public static Task TraceLocalRequestAsync(HttpContext context, RequestDelegate next)
     {
@@ -28,7 +29,10 @@ internal static class RequestTraces
         return !isProbe && (parent != default || TraceContext.CanStartTrace(Activities)) ? ServeTracedAsync(context, next, parent, tags: null) : next(context);
     }
 
-    /// <summary>Traces requests to a public port at a limited rate, regardless of how many requests untrusted clients mark as sampled.</summary>
+    /// <summary>
+    /// Traces a request to a public port, subject to a rate limit. The limit also applies to requests that the client marked as sampled, because these clients
+    /// are untrusted.
+    /// </summary>
     public static Task TracePublicRequestAsync(HttpContext context, RequestDelegate next)
     {
         var parent = GetParentContext(context.Request);

@@ -13,7 +13,7 @@ namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
 /// Exports metrics, traces and logs to a collector over OTLP. It uses the OpenTelemetry SDK, which reads its own environment variables. This type is used only
-/// when export is enabled, so other peers do not load the SDK.
+/// when export is enabled, so a peer that exports nothing never loads the SDK.
 /// </summary>
 internal static class TelemetryExport
 {

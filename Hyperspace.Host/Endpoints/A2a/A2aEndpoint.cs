@@ -19,7 +19,7 @@ namespace Hyperspace.Host.Endpoints.A2a;
 
 /// <summary>
 /// Exposes the peer as an A2A 1.0 agent, with the same access checks as the rest of the local API. <c>/a2a</c> routes a message to the best-matching agent, and
-/// <c>/a2a/PEER/NAME</c> routes it to the named agent. Both accept JSON-RPC (A2A 1.0 and 0.3) and HTTP+JSON. Agent cards do not require the token.
+/// <c>/a2a/PEER/NAME</c> routes it to the named agent. Both accept JSON-RPC (A2A 1.0 and 0.3) and HTTP+JSON. Agent cards can be read without the API token.
 /// </summary>
 internal static class A2aEndpoint
 {

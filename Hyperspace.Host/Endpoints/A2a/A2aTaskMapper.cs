@@ -29,7 +29,10 @@ internal static class A2aTaskMapper
     /// <summary>Returns the A2A message that created a task, or null if the task was not created through A2A or the message was too large to store.</summary>
     public static JsonObject? GetOriginalMessage(TaskView task) => ParseContext(task)?["message"] as JsonObject;
 
-    /// <summary>Returns the worker, its own task id and its question if the worker requires more input, or null otherwise.</summary>
+    /// <summary>
+    /// Returns the worker's request for more input, or null if the worker has not asked for any. The result holds the worker, the id that the worker gave the
+    /// task, and the question.
+    /// </summary>
     public static (ToolId Worker, string TaskId, string Text)? GetInputRequest(TaskView task)
     {
         if (task is not { Status: WorkStatus.Completed, Output: { } json, Steps: [{ Worker: { } worker }] })

@@ -27,7 +27,7 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
     private static readonly TimeSpan MaxWaitDuration = TimeSpan.FromDays(7);
     private TaskCompletionSource _nextTaskStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Starts a task for an A2A message, or continues the task whose input request the message responds to.</summary>
+    /// <summary>Starts a task for an A2A message. If the message answers a task's request for more input, continues that task instead.</summary>
     public async Task<TaskView> SendMessageAsync(JsonElement parameters, ToolId? agent, CancellationToken cancellationToken)
     {
         TaskView? awaitingInput = null;
@@ -74,7 +74,7 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
         return started;
     }
 
-    /// <summary>Returns a task that completes when this service next starts a task, in any context.</summary>
+    /// <summary>Waits until this service starts its next task, in any A2A context.</summary>
     public Task WaitForNextTaskAsync() => Volatile.Read(ref _nextTaskStarted).Task;
 
     /// <summary>Lists this peer's tasks, newest first.</summary>

@@ -79,7 +79,9 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     private static string CreateContextId(string? messageId, ToolId? agent) =>
         (messageId is null ? Guid.NewGuid() : new Guid(SHA256.HashData(Encoding.UTF8.GetBytes($"{messageId}\n{agent}")).AsSpan(0, 16))).ToString();
 
-    /// <summary>Returns the id prefix shared by all tasks of a context, so that they can be found without loading every task.</summary>
+    /// <summary>
+    /// Returns the id prefix shared by all tasks in an A2A context. The prefix makes it possible to find those tasks without loading every task.
+    /// </summary>
     public static string GetTaskIdPrefix(string contextId) => $"task_{ComputeHash(contextId)}";
 
     private static JsonNode CreateInput(string text, JsonNode? data, ToolId? worker, string contextId, TaskView? awaitingInput)

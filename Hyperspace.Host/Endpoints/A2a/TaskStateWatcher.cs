@@ -41,8 +41,8 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
     }
 
     /// <summary>
-    /// Adds the text that a worker returned alongside its data to the task, as the step's last progress message. A task's output holds either text or data, but
-    /// A2A carries both. The text comes from the trace of the task's session, where long text is truncated.
+    /// Returns the task with the worker's text reply added as the step's last progress message. A worker can return both text and data, and A2A carries both,
+    /// but a task's output holds only one of them. The text is therefore read from the trace of the task's session, where long text is truncated.
     /// </summary>
     public async Task<TaskView> WithWorkerTextAsync(TaskView task, CancellationToken cancellationToken)
     {

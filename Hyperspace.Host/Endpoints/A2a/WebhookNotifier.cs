@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.A2a;
 
 /// <summary>
-/// Posts task updates to registered webhooks until the task ends, including across peer restarts. A failed delivery is retried a few times. Private network
-/// addresses are rejected. Loopback is allowed because the API's clients run on this machine.
+/// Posts task updates to registered webhooks until the task ends, and resumes after the peer restarts. A failed delivery is retried a few times. Webhooks at
+/// private network addresses are rejected. Loopback addresses are allowed because the API's clients run on this machine.
 /// </summary>
 internal sealed partial class WebhookNotifier : IDisposable
 {
@@ -56,7 +56,7 @@ internal sealed partial class WebhookNotifier : IDisposable
         }
     }
 
-    /// <summary>Declares the webhooks file.</summary>
+    /// <summary>Lists the webhooks file as one of the files in the data directory.</summary>
     public static StoreManifest Manifest => new(new DataFile(FileName, DataFileUses.Backup | DataFileUses.Failover));
 
     /// <summary>Registers a webhook for a task, replacing any webhook with the same id.</summary>

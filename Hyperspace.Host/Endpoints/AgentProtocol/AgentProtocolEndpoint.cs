@@ -16,9 +16,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>
-/// Serves LangChain's Agent Protocol 0.1.6 at <c>/agent-protocol</c>, with token authentication, for Agent Protocol and LangGraph clients. Where the two expect
-/// different responses, the client type is inferred from the request. LangGraph clients send an <c>assistant_id</c> and accept any media type. Clients
-/// generated from the protocol's OpenAPI document accept only JSON.
+/// Serves LangChain's Agent Protocol 0.1.6 at <c>/agent-protocol</c>, with token authentication. Both Agent Protocol clients and LangGraph clients are
+/// supported. Where the two expect different responses, the client type is inferred from the request. LangGraph clients send an <c>assistant_id</c> and accept
+/// any media type. Clients generated from the protocol's OpenAPI document accept only JSON.
 /// </summary>
 internal static partial class AgentProtocolEndpoint
 {

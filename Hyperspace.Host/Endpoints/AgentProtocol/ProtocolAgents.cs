@@ -9,7 +9,8 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>
-/// Lists the agents that can execute an Agent Protocol run: the default agent that picks the best match, one agent per task type, and each announced A2A agent.
+/// Lists the agents that can execute an Agent Protocol run. The list has one agent per task type, every announced A2A agent, and a default agent that routes
+/// each run to the best match.
 /// </summary>
 /// <param name="actors">The peer's actors.</param>
 /// <param name="time">The clock.</param>

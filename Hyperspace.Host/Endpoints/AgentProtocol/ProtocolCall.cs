@@ -27,7 +27,10 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
     public JsonElement Query =>
         JsonSerializer.SerializeToElement(Context.Request.Query.ToDictionary(q => q.Key, q => q.Value.Count == 1 ? (object?)q.Value[0] : q.Value.ToArray()));
 
-    /// <summary>Whether the Accept header names JSON, which identifies a client generated from the protocol's OpenAPI document.</summary>
+    /// <summary>
+    /// Whether the Accept header explicitly lists JSON. Clients generated from the protocol's OpenAPI document send such a header, and LangGraph clients do
+    /// not.
+    /// </summary>
     public bool AcceptsOnlyJson => Context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Resolves a service from the request's service provider.</summary>

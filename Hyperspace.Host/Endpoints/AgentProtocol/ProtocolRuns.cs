@@ -7,7 +7,9 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Implements the Agent Protocol's run operations. Runs are the same tasks that <c>recursive.*</c> and A2A expose.</summary>
+/// <summary>
+/// Implements the Agent Protocol's run operations. Each run is a task of this peer, and is also visible through A2A and the <c>recursive.*</c> API methods.
+/// </summary>
 /// <param name="store">The thread store.</param>
 /// <param name="threads">The thread operations, which provide a thread's runs.</param>
 /// <param name="tasks">The peer's tasks.</param>
@@ -97,8 +99,8 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     public Task<TaskView> WaitAsync(TaskView task, CancellationToken cancellationToken) => tasks.WaitAsync(task.Id, cancellationToken);
 
     /// <summary>
-    /// Returns the thread's state after a run has ended. If the run did not complete, returns its error in the format that LangGraph clients raise as an
-    /// exception.
+    /// Returns the thread's state after a run has ended. If the run failed or was canceled, returns its error instead, in a format that makes LangGraph clients
+    /// raise an exception.
     /// </summary>
     public async Task<JsonObject> GetValuesAsync(TaskView task, CancellationToken cancellationToken) =>
         task.Status == WorkStatus.Completed

@@ -6,7 +6,10 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Implements the Agent Protocol's thread operations. A thread combines the state that clients wrote with the tasks that are its runs.</summary>
+/// <summary>
+/// Implements the Agent Protocol's thread operations. A thread consists of the state that clients wrote to it and the runs that were started on it. Each run is
+/// a task of this peer.
+/// </summary>
 /// <param name="store">The thread store.</param>
 /// <param name="tasks">The peer's tasks.</param>
 internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
@@ -144,7 +147,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
             state.After(run)
         );
 
-    /// <summary>Returns a thread's most recent runs since a client last wrote its state, oldest first.</summary>
+    /// <summary>Returns a thread's recent runs, oldest first. Runs that ended before a client last wrote the thread's state are excluded.</summary>
     public async Task<IReadOnlyList<TaskView>> GetRunsAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken) =>
         await Task.WhenAll(
             FilterByThread(thread, entries)
@@ -154,7 +157,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
                 .Select(run => tasks.GetAsync(run.Id.Value, cancellationToken))
         );
 
-    /// <summary>Returns a thread's latest run, or null if there has been none since a client last wrote its state.</summary>
+    /// <summary>Returns a thread's latest run. Returns null if there has been no run since a client last wrote the thread's state.</summary>
     public async Task<TaskView?> GetLastRunAsync(string id, CancellationToken cancellationToken) =>
         (await GetRunsAsync(GetRequired(id), await tasks.ListEntriesAsync(cancellationToken), cancellationToken)).LastOrDefault();
 

@@ -6,7 +6,7 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Derives a run's events from its task, so that a client gets the same events on every request.</summary>
+/// <summary>Computes an Agent Protocol run's events from the state of its task, so that repeated requests return the same events.</summary>
 internal static class RunEvents
 {
     // A sequence number is a timestamp in milliseconds plus an index within that millisecond. End events sort after start events.

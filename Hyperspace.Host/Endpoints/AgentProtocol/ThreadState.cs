@@ -21,7 +21,7 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
     /// <summary>Returns the state with a run's input messages appended.</summary>
     public ThreadState WithInput(TaskView run) => this with { Messages = Messages.AddRange(GetInputMessages(run)) };
 
-    /// <summary>Returns the state after a run. A run that did not complete leaves the state unchanged.</summary>
+    /// <summary>Returns the state after a run. A run that did not complete successfully leaves the state unchanged.</summary>
     public ThreadState After(TaskView run) =>
         run.Status == WorkStatus.Completed
             ? WithInput(run) is var withInput && GetReply(run) is { } reply

@@ -56,7 +56,7 @@ internal sealed partial class ThreadStore
         _deletedRuns = File.Exists(_deletedFile) ? [.. File.ReadAllLines(_deletedFile)] : [];
     }
 
-    /// <summary>Declares the threads folder.</summary>
+    /// <summary>Lists the threads folder as part of the data directory.</summary>
     public static StoreManifest Manifest => new(new DataFile(FolderName, DataFileUses.Backup | DataFileUses.Failover, DataFileKind.Folder));
 
     /// <summary>All threads, most recently updated first.</summary>

@@ -9,13 +9,14 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Host.Endpoints.Dashboard;
 
 /// <summary>
-/// Serves the dashboard at <c>/</c>. The static files contain no secrets and are served to any local browser. The data comes from <c>/ws</c>, which accepts a
-/// same-origin <see cref="DashboardAuthenticator"/> session instead of the API token.
+/// Serves the dashboard at <c>/</c>. The static files contain no secrets and are served to any local browser. The page gets its data from <c>/ws</c>. For
+/// same-origin requests, that endpoint accepts a session from <see cref="DashboardAuthenticator"/> instead of the API token.
 /// </summary>
 internal static class DashboardEndpoint
 {
     /// <summary>
-    /// The dashboard's WebSocket subprotocol. The page key is sent as a second subprotocol, because browsers cannot set other headers on a WebSocket.
+    /// The name of the dashboard's WebSocket subprotocol. The page sends its secret key as a second subprotocol, because browsers cannot set other headers on a
+    /// WebSocket.
     /// </summary>
     public const string Protocol = "hyperspace";
 
@@ -24,8 +25,8 @@ internal static class DashboardEndpoint
     private static readonly TimeSpan AssetCacheDuration = TimeSpan.FromDays(365);
 
     /// <summary>
-    /// Registers dashboard authentication. Sessions are valid only until the process exits, because an open page sends its credentials to the next process that
-    /// listens on the port.
+    /// Registers dashboard authentication. Sessions become invalid when this process exits. After the exit, a page that is still open sends its credentials to
+    /// whichever process takes the port, so those credentials must no longer work.
     /// </summary>
     public static IServiceCollection AddDashboard(this IServiceCollection services) =>
         services.AddSingleton(s => new DashboardAuthenticator(
@@ -42,12 +43,16 @@ internal static class DashboardEndpoint
         app.MapPost(LoginPath, LoginAsync);
     }
 
-    /// <summary>Returns whether a request is allowed without the token. This applies to the pages, their assets and the login code exchange.</summary>
+    /// <summary>
+    /// Returns whether a request is allowed without the API token. This is true for the dashboard's pages and assets, and for the request that exchanges a
+    /// login code for a session.
+    /// </summary>
     public static bool AllowsAnonymous(HttpRequest request) =>
         request.Path == "/" || request.Path.StartsWithSegments("/assets") || (request.Path == LoginPath && IsSameOrigin(request));
 
     /// <summary>
-    /// Returns the session expiry time for a same-origin dashboard WebSocket request, or null if the request is not one or has no valid session.
+    /// Returns the time at which the dashboard session of a WebSocket request expires. Returns null unless the request is a same-origin WebSocket request with
+    /// a valid session.
     /// </summary>
     public static DateTimeOffset? GetSocketSessionExpiry(HttpContext context)
     {

@@ -7,8 +7,9 @@ using Hyperspace.Host.Api.Methods;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The state of one agent's work over MCP. A run has one budget and a separate session per task, so that each trace contains only the calls of that task.
-/// Sessions are numbered, which lets a run resume with its remaining budget after the peer restarts. This type is thread-safe.
+/// The state of one agent's work over MCP, which is called a run. A run has one budget. Each task in the run gets its own session, so that the session's trace
+/// contains only that task's calls. The sessions are numbered, so after a peer restart the run can find its last session and continue with the remaining
+/// budget. This type is thread-safe.
 /// </summary>
 /// <param name="id">The run ID.</param>
 /// <param name="budget">The total budget of all the run's sessions, in USDC.</param>
@@ -68,7 +69,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
         }
     }
 
-    /// <summary>Caches a tool that was returned to the agent, so that the agent can refer to it by name without the provider.</summary>
+    /// <summary>Caches a tool that was returned to the agent, so that the agent can later refer to the tool by name instead of by its full ID.</summary>
     public void AddDiscoveredTool(Tool tool)
     {
         if (_discoveredTools.Count >= MaxCachedEntries)
@@ -83,8 +84,8 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
     public IReadOnlyList<Tool> FindDiscoveredTools(string nameOrId) => [.. _discoveredTools.Values.Where(t => t.Id == nameOrId || t.Name == nameOrId)];
 
     /// <summary>
-    /// Returns the stored idempotency key of a call, or null if there is none. A key is stored while a call may be repeated: after the client canceled it, or
-    /// while its result has more parts.
+    /// Returns the stored idempotency key of a call, or null if there is none. A key is stored only while the agent may repeat the call. This is the case after
+    /// the client canceled the call, or while parts of a long result are still unread.
     /// </summary>
     public string? GetIdempotencyKey(string call) => _idempotencyKeys.GetValueOrDefault(call);
 

@@ -13,8 +13,9 @@ using ModelContextProtocol.Server;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The base class for the tools of this peer's MCP server. Schemas are handwritten, because clients reject the union types generated for nullable members. If
-/// the connection does not identify the run, the tool gets an extra <c>run</c> argument, and the first result returns the ID to pass.
+/// The base class for the tools of this peer's MCP server. Schemas are handwritten, because generated schemas use union types for nullable members, and clients
+/// reject those types. If the connection does not specify a run ID, each tool gets an extra <c>run</c> argument. The first result then tells the agent which ID
+/// to pass in later calls.
 /// </summary>
 internal abstract class AgentTool : McpServerTool
 {
@@ -41,7 +42,7 @@ internal abstract class AgentTool : McpServerTool
     public override async ValueTask<CallToolResult> InvokeAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken = default) =>
         await ExecuteAsync(request, CallAsync, cancellationToken);
 
-    /// <summary>Executes a call in its run and converts exceptions to error results.</summary>
+    /// <summary>Executes a tool call as part of the agent's run, and converts exceptions to error results.</summary>
     protected async Task<CallToolResult> ExecuteAsync(
         RequestContext<CallToolRequestParams> request,
         Func<AgentRun, JsonElement, CancellationToken, Task<CallToolResult>> execute,

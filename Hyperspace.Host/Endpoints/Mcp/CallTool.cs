@@ -12,8 +12,8 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The <c>call_tool</c> MCP tool, which calls a network tool and pays from the run's budget. If the client cancels, the call continues and is paid once.
-/// Repeating the call then returns its result.
+/// The <c>call_tool</c> MCP tool, which calls a network tool and pays from the run's budget. If the client cancels, the call still runs to completion.
+/// Repeating the call then returns its result without paying again.
 /// </summary>
 internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, caller)
 {
@@ -119,8 +119,8 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     }
 
     /// <summary>
-    /// Returns the progress message for a tool call. This peer's long-running operations are reported only for its local tools, because remote tools do not
-    /// wait for them.
+    /// Returns the progress message for a tool call. For a local tool, the message lists this peer's long-running operations, which the tool may be waiting
+    /// for. They are omitted for a remote tool, which does not depend on them.
     /// </summary>
     public static async Task<string> DescribeProgressAsync(AgentRun run, string toolId, CancellationToken cancellationToken)
     {
@@ -171,7 +171,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         };
     }
 
-    /// <summary>Rewrites an error with a remedy that an MCP agent can follow. The peer's own messages are written for API callers.</summary>
+    /// <summary>Rewrites an error so that it suggests a fix that an MCP agent can apply. The peer's original messages are written for API callers.</summary>
     private static HyperspaceException ToAgentError(HyperspaceException error) =>
         error.Code switch
         {

@@ -8,8 +8,8 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The <c>delegate</c> MCP tool, which hands a whole task to another agent. A task that outlasts the client's timeout keeps running, and <c>status</c> returns
-/// its result. Clients that support <see cref="TaskExtension"/> receive the task immediately.
+/// The <c>delegate</c> MCP tool, which hands a whole task to another agent. If the task takes longer than the client's timeout, it keeps running, and the
+/// <c>status</c> tool returns its result later. Clients that support MCP tasks (see <see cref="TaskExtension"/>) immediately receive a task that they can poll.
 /// </summary>
 internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, caller)
 {

@@ -12,8 +12,8 @@ using ModelContextProtocol.Server;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Serves the peer as an MCP server at <c>/mcp</c>, with the same access checks as the rest of the local API. The endpoint is stateless, so that clients of
-/// every protocol revision keep working after the peer restarts.
+/// Serves the peer as an MCP server at <c>/mcp</c>, with the same access checks as the rest of the local API. The endpoint is stateless, so clients keep
+/// working after the peer restarts, regardless of their MCP revision.
 /// </summary>
 internal static class McpEndpoint
 {

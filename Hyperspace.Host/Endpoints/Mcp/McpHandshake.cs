@@ -4,8 +4,8 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The MCP server's handshake responses. <c>hyperspace mcp</c> sends them before the peer has started, because clients treat a slow handshake as a broken
-/// server. A test verifies that they match the peer's own responses.
+/// The MCP server's handshake responses. <c>hyperspace mcp</c> sends them without waiting for the peer to start, because clients give up on a server whose
+/// handshake is slow. A test verifies that they match the peer's own responses.
 /// </summary>
 internal static class McpHandshake
 {

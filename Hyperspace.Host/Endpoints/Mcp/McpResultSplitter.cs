@@ -1,8 +1,8 @@
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Splits tool results into parts that fit client size limits (25,000 tokens in Claude Code). The token count is an upper-bound estimate computed in one pass,
-/// because tool output is arbitrary and tokenizers are very slow on some input.
+/// Splits tool results into parts that fit client size limits (25,000 tokens in Claude Code). Instead of running a tokenizer, it estimates an upper bound for
+/// the token count in one pass. Tokenizers are very slow on some text, and a tool can return any text.
 /// </summary>
 internal static class McpResultSplitter
 {

@@ -5,7 +5,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
 /// Simplifies JSON Schemas so that every MCP client accepts them. Some clients reject union types and top-level <c>anyOf</c>, <c>oneOf</c> or <c>allOf</c>.
-/// Removing these only gives the model less information, because the provider validates arguments against the original schema.
+/// Removing these constructs gives the model less information but is safe, because the tool's provider still validates arguments against the original schema.
 /// </summary>
 internal static class McpSchemaSimplifier
 {

@@ -12,8 +12,8 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The <c>pay</c> MCP tool, which pays a peer over a channel from the run's budget. If the client misses the result, repeating the call returns the outcome
-/// without paying again.
+/// The <c>pay</c> MCP tool, which pays a peer from the run's budget over a payment channel. If the client does not receive the result, repeating the call
+/// returns the outcome without paying again.
 /// </summary>
 internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller)
 {

@@ -11,8 +11,8 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// A network tool exposed as a separate MCP tool, so that a user can approve just this tool instead of everything that <c>call_tool</c> can reach. The approval
-/// covers the description and schema. If the provider changes either one, calls are rejected until the tool is pinned again.
+/// A network tool that is exposed (pinned) as a separate MCP tool. Pinning lets a user approve just this tool instead of everything that <c>call_tool</c> can
+/// reach. The approval covers the tool's description and schema. If the provider changes either one, calls are rejected until the tool is pinned again.
 /// </summary>
 internal sealed partial class PinnedTool : AgentTool
 {

@@ -4,7 +4,10 @@ using Microsoft.Extensions.Caching.Memory;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>Resolves pinned tool IDs to tools. Resolved tools are cached, so that listing the tools again does not wait for the network.</summary>
+/// <summary>
+/// Looks up the network tools that a client wants exposed as separate MCP tools (pinned tools). The results are cached, so that listing the tools again does
+/// not wait for the network.
+/// </summary>
 /// <param name="api">The peer's API.</param>
 internal sealed class PinnedToolResolver(IHyperspaceApi api) : IDisposable
 {

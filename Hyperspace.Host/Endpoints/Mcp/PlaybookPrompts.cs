@@ -6,7 +6,9 @@ using ModelContextProtocol.Server;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>Exposes the playbooks of followed task types as MCP prompts. A user selects a prompt, and the agent starts with that playbook.</summary>
+/// <summary>
+/// Exposes playbooks as MCP prompts, one for each task type that this peer subscribes to. A user selects a prompt, and the agent starts with that playbook.
+/// </summary>
 /// <param name="api">The peer's API.</param>
 internal sealed class PlaybookPrompts(IHyperspaceApi api)
 {

@@ -15,8 +15,9 @@ using ModelContextProtocol.Server;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Implements the MCP Tasks extension (SEP-2663). A client that supports tasks receives the task that <c>delegate</c> starts and polls its status. Other
-/// clients receive a regular tool result. MCP tasks map directly to the peer's tasks, however they were started, so this type stores no state.
+/// Implements the MCP Tasks extension (SEP-2663). When a client that supports tasks calls <c>delegate</c>, it receives a task and polls that task's status.
+/// Other clients receive a regular tool result. This type stores no state, because every MCP task is simply one of the peer's tasks, regardless of which API
+/// started it.
 /// </summary>
 /// <param name="api">The peer's API. It is resolved lazily, because the peer starts after the MCP server.</param>
 internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)

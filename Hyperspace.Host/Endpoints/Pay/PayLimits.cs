@@ -1,6 +1,6 @@
 namespace Hyperspace.Host.Endpoints.Pay;
 
-/// <summary>Limits for untrusted clients of the listener that sells tools over HTTP. The request rate per address is configured separately.</summary>
+/// <summary>The limits that apply to untrusted clients when the peer sells tools over HTTP. The request rate per IP address is configured separately.</summary>
 internal static class PayLimits
 {
     /// <summary>The maximum size of a request body, in bytes. The body is fully read before any payment is made.</summary>

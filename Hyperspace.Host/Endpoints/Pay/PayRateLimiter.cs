@@ -21,7 +21,7 @@ internal sealed class PayRateLimiter(int requestsPerSecond, int maxConcurrentReq
         })
     );
 
-    /// <summary>Tries to admit a request. An acquired lease holds a concurrency slot until it is disposed.</summary>
+    /// <summary>Tries to admit a request. An admitted request counts toward the concurrency limit until the returned lease is disposed.</summary>
     public RateLimitLease AttemptAcquire(IPAddress? from)
     {
         var addressLease = _addressLimiter.AttemptAcquire(from ?? IPAddress.None);

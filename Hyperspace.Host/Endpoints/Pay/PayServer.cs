@@ -19,8 +19,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.Pay;
 
 /// <summary>
-/// Sells priced tools to any HTTP client at <c>/pay/{toolId}</c>. The server needs no token and has its own listener, so overloading it does not block the
-/// local API. It limits request sizes, durations, connections and the request rate per address.
+/// Sells priced tools to any HTTP client at <c>/pay/{toolId}</c>. Clients do not need the API token. The server has its own listener, so overloading it does
+/// not block the local API. It limits request sizes, durations, connections and the request rate per IP address.
 /// </summary>
 internal sealed class PayServer : IAsyncDisposable
 {

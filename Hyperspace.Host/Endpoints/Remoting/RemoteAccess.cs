@@ -60,7 +60,10 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
         await CloseAsync();
     }
 
-    /// <summary>Polls for revoked clients and closes all connections when one is found. Clients that are still allowed reconnect automatically.</summary>
+    /// <summary>
+    /// Periodically checks whether a client has been removed from the allowlist, and closes all connections if so. Clients that are still allowed reconnect
+    /// automatically.
+    /// </summary>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(PollInterval);

@@ -13,7 +13,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.Remoting;
 
 /// <summary>
-/// Serves requests from other actor systems through the local API's methods. Each request gets its response or a <see cref="RequestRefused"/>.
+/// Serves requests from other actor systems by calling the local API's methods. The reply is the method's response, or a <see cref="RequestRefused"/> on
+/// failure.
 /// </summary>
 internal sealed partial class RemoteApiActor : HandlerActor
 {

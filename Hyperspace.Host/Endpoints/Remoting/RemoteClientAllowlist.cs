@@ -21,7 +21,7 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
 
     private readonly string _clientsFile = Path.Combine(dataDirectory, ClientsFile);
 
-    /// <summary>Declares the certificate file and the clients file.</summary>
+    /// <summary>Lists the certificate file and the clients file as files in the data directory.</summary>
     public static StoreManifest Manifest =>
         new(
             new DataFile(CertificateFile, DataFileUses.Backup | DataFileUses.Export)
@@ -81,7 +81,8 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
         presented is not null && Read().Values.Any(known => presented.RawDataMemory.Span.SequenceEqual(known));
 
     /// <summary>
-    /// Adds a client to the allowlist. Returns the client's key, the client's certificate and the peer's certificate as PKCS #12 without a password.
+    /// Adds a client to the allowlist. Returns a PKCS #12 bundle without a password, which contains the client's key, the client's certificate and the peer's
+    /// certificate.
     /// </summary>
     /// <exception cref="CommandException">A client with that name already exists.</exception>
     public byte[] Allow(string name)

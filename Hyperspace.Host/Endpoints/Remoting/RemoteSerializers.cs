@@ -8,8 +8,8 @@ using Google.Protobuf;
 namespace Hyperspace.Host.Endpoints.Remoting;
 
 /// <summary>
-/// Restricts deserialization of remote messages to the requests in <see cref="RemoteMessages"/> and Akka's Identify messages. Each serializer replaces a
-/// built-in Akka serializer under the same identifier, so clients need no extra configuration.
+/// Serializers that let remote clients send only the requests in <see cref="RemoteMessages"/> and Akka's Identify messages. Each one replaces a built-in Akka
+/// serializer and uses the same identifier, so clients need no extra configuration.
 /// </summary>
 internal static class RemoteSerializers
 {
@@ -46,7 +46,7 @@ internal sealed class RequestSerializer(ExtendedActorSystem system) : Serializer
             : throw new SerializationException("The message is not a request defined in Remote/remote.proto.");
 }
 
-/// <summary>Deserializes only Identify and ActorIdentity, and rejects the other messages that Akka handles under this serializer identifier.</summary>
+/// <summary>Replaces Akka's serializer for miscellaneous messages. It deserializes only Identify and ActorIdentity, and rejects all other messages.</summary>
 internal sealed class IdentifySerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private readonly MiscMessageSerializer _inner = new(system);

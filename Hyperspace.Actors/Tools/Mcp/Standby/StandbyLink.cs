@@ -6,8 +6,8 @@ using Hyperspace.Actors.Tools.Mcp.Standby.Wire;
 namespace Hyperspace.Actors.Tools.Mcp.Standby;
 
 /// <summary>
-/// A connection between two processes of a peer that carries size-limited frames. Each side sends a heartbeat every 2 seconds. The connection closes on an
-/// error, or if nothing arrives for <see cref="ToolLimits.StandbySilence"/>.
+/// A connection between two processes of the same peer. Messages are sent as frames of limited size. Each side sends a heartbeat every 2 seconds. The
+/// connection closes on an error, or if nothing arrives within the <see cref="ToolLimits.StandbySilence"/> timeout.
 /// </summary>
 internal sealed class StandbyLink : IAsyncDisposable
 {

@@ -13,8 +13,8 @@ using Hyperspace.Actors.Tools.Common;
 namespace Hyperspace.Actors.Tools.Mcp.Standby;
 
 /// <summary>
-/// Accepts connections from followers on the leader. Each follower opens one connection for tool calls, and also forwards its agents' connections to the peer's
-/// API.
+/// The listener in the leader process that accepts connections from follower processes. Each follower opens one connection on which it receives tool calls.
+/// When an agent connects to the API of a follower, the follower also forwards that connection to this listener.
 /// </summary>
 internal sealed class StandbyListener(StandbyProcesses processes, ProcessStatus status, TimeProvider time, ILoggingAdapter log) : IAsyncDisposable
 {

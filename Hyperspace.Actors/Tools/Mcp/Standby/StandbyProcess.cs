@@ -5,7 +5,7 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Mcp.Standby;
 
-/// <summary>The leader's proxy for a follower that runs tool calls while it is connected.</summary>
+/// <summary>Represents a connected follower process inside the leader process. The leader uses this object to run tool calls on the follower.</summary>
 internal sealed class StandbyProcess(StandbyLink link, TimeProvider time)
 {
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(1);
@@ -14,7 +14,10 @@ internal sealed class StandbyProcess(StandbyLink link, TimeProvider time)
     private volatile bool _isOver;
     private ulong _last;
 
-    /// <summary>Returns whether the follower is eligible for a server's calls. A follower is skipped briefly after it refuses a call for that server.</summary>
+    /// <summary>
+    /// Returns whether calls for the given MCP server may be sent to this follower. Returns false for a short time after the follower refuses a call for that
+    /// server.
+    /// </summary>
     /// <param name="server">The server's key.</param>
     public bool Takes(string server) => !_refusals.TryGetValue(server, out var at) || time.GetElapsedTime(at) >= RefusalPause;
 

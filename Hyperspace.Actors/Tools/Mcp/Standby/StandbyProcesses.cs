@@ -4,8 +4,8 @@ using Hyperspace.Actors.Tools.Common;
 namespace Hyperspace.Actors.Tools.Mcp.Standby;
 
 /// <summary>
-/// Balances MCP tool calls across this process and its connected followers. Selects the process with the fewest running calls, and prefers this process on a
-/// tie. This type is thread-safe.
+/// Balances MCP tool calls across this process and the follower processes connected to it. Selects the process with the fewest running calls, and prefers this
+/// process on a tie. This type is thread-safe.
 /// </summary>
 /// <param name="status">Tracks the number of calls running in this process.</param>
 internal sealed class StandbyProcesses(ProcessStatus status)
@@ -14,7 +14,7 @@ internal sealed class StandbyProcesses(ProcessStatus status)
     private readonly Dictionary<StandbyProcess, int> _running = [];
     private int _here;
 
-    /// <summary>Selects a process for a call and counts the call until the returned object is disposed.</summary>
+    /// <summary>Selects a process for a call. The call counts toward that process's load until the returned object is disposed.</summary>
     /// <param name="server">The server's key if the server can run in several processes, or null to run the call in this process.</param>
     public Place Take(string? server)
     {
@@ -63,7 +63,7 @@ internal sealed class StandbyProcesses(ProcessStatus status)
         }
     }
 
-    /// <summary>The assignment of a call to the process that runs it.</summary>
+    /// <summary>A handle that records which process runs a call. The call counts toward that process's load until the handle is disposed.</summary>
     internal sealed class Place(StandbyProcesses all, StandbyProcess? process) : IDisposable
     {
         /// <summary>The follower that runs the call, or null if the call runs in this process.</summary>

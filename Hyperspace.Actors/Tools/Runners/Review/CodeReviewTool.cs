@@ -162,7 +162,8 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
     }
 
     /// <summary>
-    /// Selects the files that a diff changes. Linters need complete files, and a diff has only parts of existing files, so those files are read separately.
+    /// Selects the files that a diff changes. A diff contains only parts of a modified file, but linters need the whole file. Modified files are therefore read
+    /// separately.
     /// </summary>
     private static async Task<(FileSelection?, ToolRunResult?)> SelectChangedFilesAsync(string diff, Func<ChangedFile, Task<string?>> readAsync)
     {

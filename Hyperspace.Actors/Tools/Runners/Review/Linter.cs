@@ -14,8 +14,8 @@ namespace Hyperspace.Actors.Tools.Runners.Review;
 internal sealed record LintFinding(int FileIndex, int Line, string Severity, string Message);
 
 /// <summary>
-/// A supported linter. Each file is checked by the first installed linter that supports its extension. Linters run without configuration files, because a
-/// configuration can load plugins and thereby execute the project's code.
+/// A supported linter. Each file is checked by the first installed linter that supports the file's extension. Linters run without configuration files, because
+/// a configuration can load plugins and thereby execute the project's code.
 /// </summary>
 /// <param name="Name">The linter's command name.</param>
 /// <param name="Extensions">The file extensions that the linter supports.</param>

@@ -31,7 +31,9 @@ internal static class LinterRunner
         ? ["PATH", "SystemRoot", "TEMP", "TMP", "USERPROFILE", "APPDATA", "LOCALAPPDATA"]
         : ["PATH", "HOME", "LANG", "TMPDIR"];
 
-    /// <summary>Searches PATH for a program, ignoring folders under review. Returns the full path, or null if the program is not found.</summary>
+    /// <summary>
+    /// Searches PATH for a program, skipping any folder that is part of the code being reviewed. Returns the full path, or null if the program is not found.
+    /// </summary>
     public static string? FindExecutable(string program, Func<string, bool> isReviewed) =>
         (Environment.GetEnvironmentVariable("PATH") ?? "")
             .Split(Path.PathSeparator)

@@ -9,7 +9,9 @@ namespace Hyperspace.Actors.Tools.Runners.Review;
 /// <param name="Added">The added lines, keyed by their 1-based line numbers in the new file.</param>
 internal sealed record ChangedFile(string Path, bool IsNew, IReadOnlyDictionary<int, string> Added)
 {
-    /// <summary>Returns whether the given file content has all added lines at their expected positions.</summary>
+    /// <summary>
+    /// Returns whether the diff has already been applied to the given file content, meaning that every added line is at its expected position.
+    /// </summary>
     public bool IsAppliedTo(string text)
     {
         var lines = text.Split('\n');

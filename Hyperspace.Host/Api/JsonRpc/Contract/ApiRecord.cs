@@ -8,7 +8,9 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.JsonRpc.Contract;
 
-/// <summary>Metadata for an API record, read from its constructor. This is the single source for request parsing, result schemas and documentation.</summary>
+/// <summary>
+/// Metadata for an API record, read from the record's constructor. Request parsing, result schemas and documentation are all based on this metadata.
+/// </summary>
 internal sealed class ApiRecord
 {
     private static readonly ConcurrentDictionary<Type, ApiRecord> Cache = new();
@@ -43,7 +45,8 @@ internal sealed class ApiRecord
     public IReadOnlyList<ApiMember> Members { get; }
 
     /// <summary>
-    /// The extra property names of results that can be passed back as this record. Requests may contain these properties, and they are ignored.
+    /// The names of extra properties that are ignored in a request instead of being rejected. They let a client pass the result of an earlier call back as this
+    /// record without removing properties.
     /// </summary>
     public IReadOnlySet<string> IgnoredNames { get; }
 
@@ -123,7 +126,7 @@ internal sealed class ApiMember
     /// <summary>Whether a result omits the member instead of writing null.</summary>
     public bool IsOmittedWhenNull { get; }
 
-    /// <summary>Whether the member is an idempotency key, so that the call executes once no matter how often it is sent.</summary>
+    /// <summary>Whether the member is an idempotency key. A call with such a key executes once, no matter how often it is sent.</summary>
     public bool IsIdempotencyKey { get; }
 
     /// <summary>Whether the member is free-form JSON that must be an object.</summary>

@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Host.Api.JsonRpc.Contract;
 
 /// <summary>
-/// Parses and validates named parameters into a request record. An invalid value throws a <see cref="JsonRpcException"/> that names the parameter and the
-/// expected value. Unknown parameter names are rejected at any depth.
+/// Parses and validates named parameters into a request record. For an invalid value, throws a <see cref="JsonRpcException"/> that names the parameter and the
+/// expected value. Unknown parameter names are rejected, including in nested objects.
 /// </summary>
 internal static class RequestReader
 {
