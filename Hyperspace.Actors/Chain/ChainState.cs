@@ -77,7 +77,7 @@ internal sealed record ChainState
                 null,
                 new Refusal(
                     ErrorCodes.RateLimited,
-                    $"Too many transactions are pending (maximum {ChainLimits.MaxPendingTransactions}). Try again when some are final."
+                    $"Too many transactions are pending (maximum {ChainLimits.MaxPendingTransactions}). Try again after some of them have completed."
                 )
             )
             : (new ChainEvents.Submitted(submit.IntentId, submit.ChainId, to, data, now), null);

@@ -123,8 +123,9 @@ public static partial class IdentityStore
             && verified.Address.Span.SequenceEqual(wallet.Address.Span)
             ? binding
             : throw new IdentityStoreException(
-                $"The file {path} is not a valid binding of {KeyFile} to {WalletFile}{(reason.Length > 0 ? $" ({reason})" : "")}. "
-                    + $"If a key is corrupt, restore it from a backup. If you replaced a key intentionally, delete {BindingFile}, and it will be recreated."
+                $"The file {path} is not a valid binding: it does not prove that {KeyFile} and {WalletFile} belong to the same "
+                    + $"peer{(reason.Length > 0 ? $" ({reason})" : "")}. If a key is corrupt, restore it from a backup. "
+                    + $"If you replaced a key intentionally, delete {BindingFile}, and it will be recreated."
             );
     }
 

@@ -78,7 +78,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(exception =>
         {
-            _log.Error(exception, "A child actor of task type {0} failed. The task type will restart with its next message.", _taskType);
+            _log.Error(exception, "A child actor of task type {0} failed. The task type's actor will restart when it receives its next message.", _taskType);
             return Directive.Stop;
         });
 

@@ -58,7 +58,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         if (resetReason is not null)
         {
             _log.Warning(
-                "The matrix is starting empty. The old database file was renamed because {0}. Gossiped data will be restored from neighbors.",
+                "The capability matrix is starting empty. Its old database file was renamed because {0}. "
+                    + "Data that was received by gossip will be restored from neighboring peers.",
                 resetReason
             );
         }
@@ -233,8 +234,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         {
             _lastFullWarning = now;
             _log.Warning(
-                "The capability index is full ({0} entries). Search will not find {1} capabilities of peer {2} until other entries expire. "
-                    + "This warning is logged at most every {3} minutes.",
+                "The capability index is full ({0} entries), so {1} capabilities of peer {2} were not added. "
+                    + "Searches will not find them until other entries expire. This warning is logged at most once every {3} minutes.",
                 _state.Index.Count,
                 refused,
                 offered.PeerId,

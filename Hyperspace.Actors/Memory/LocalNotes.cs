@@ -231,7 +231,7 @@ internal sealed class LocalNotes
             { ExpiresAt: { } expires } when expires <= now => new Refusal(ErrorCodes.InvalidParams, "expiresAt must be in the future."),
             { Replaces: { } old } when NoteId.Parse(old) is not { } id || Find(id.EnvelopeId) is null => new Refusal(
                 ErrorCodes.NotFound,
-                "Invalid replaces: expected the id of one of this peer's notes. Call memory.list to list them."
+                "Invalid value for replaces: expected the id of one of this peer's notes. Call memory.list to list them."
             ),
             _ => null,
         };

@@ -25,8 +25,8 @@ internal static class ReputationExplainer
                 CreateReason(
                     "replay",
                     replayed,
-                    $"The peer's published outcomes correctly predicted {replayed.For:0} of {replayed.Count:0} local outcomes "
-                        + $"({replayed.For / replayed.Count:P0})."
+                    $"The results that the peer published correctly predicted {replayed.For:0} of {replayed.Count:0} outcomes that were later "
+                        + $"observed locally ({replayed.For / replayed.Count:P0})."
                 )
             );
         }
@@ -44,8 +44,8 @@ internal static class ReputationExplainer
                 CreateReason(
                     "consensus",
                     consensus,
-                    $"About {consensus.For:0.#} other peers agree with the peer, and about {consensus.Against:0.#} disagree. "
-                        + $"Consensus matters less as local outcomes accumulate."
+                    $"About {consensus.For:0.#} other peers agree with the peer's reported outcomes, and about {consensus.Against:0.#} disagree. "
+                        + $"Their agreement matters less as more outcomes are observed locally."
                 )
             );
         }
@@ -57,7 +57,7 @@ internal static class ReputationExplainer
                     "calls",
                     calls,
                     $"About {calls.For:0.#} calls to the peer succeeded and {calls.Against:0.#} failed; {record.PaidCalls} were paid. "
-                        + $"The local agent's ratings override call results, and older calls have less weight."
+                        + $"If the local agent rated a call, the rating counts instead of the call's result. Older calls have less weight."
                 )
             );
         }
@@ -72,8 +72,8 @@ internal static class ReputationExplainer
                     ratings,
                     otherRaters == 0
                         ? $"The local agent rated the peer."
-                        : $"{(isRatedLocally ? "The local agent and " : "")}{otherRaters} other {(otherRaters == 1 ? "peer" : "peers")} with "
-                            + $"receipts rated the peer. Each rater counts at most once and is weighted by trust."
+                        : $"{(isRatedLocally ? "The local agent and " : "")}{otherRaters} other {(otherRaters == 1 ? "peer" : "peers")} rated the "
+                            + $"peer. Ratings from other peers require a receipt. Each rater counts at most once and is weighted by trust."
                 )
             );
         }
@@ -98,13 +98,14 @@ internal static class ReputationExplainer
     private static string DescribeWeight(ReputationState state, PeerEvidence record, double earned, double weight) =>
         (earned, weight) switch
         {
-            (> 0, _) => $"The peer's experience has a weight of {weight:0.##}.",
-            (_, > 0) => $"No other peer can confirm the peer yet, so its experience has a provisional weight of {weight:0.##}.",
-            _ when record.LieDetectedAt is not null => "The peer's experience is stored but ignored until it has predicted outcomes correctly for some time.",
+            (> 0, _) => $"The outcomes that the peer shares have a weight of {weight:0.##}.",
+            (_, > 0) => $"No other peer can confirm the peer yet. For now, the outcomes that the peer shares have a provisional weight of {weight:0.##}.",
+            _ when record.LieDetectedAt is not null =>
+                "The outcomes that the peer shares are stored but ignored until the peer has made correct predictions for some time.",
             _ when TrustRules.HasEvidence(record, state.RequiredConfirmations) =>
-                "The peer's experience is ignored, because it agrees with observed outcomes no better than chance.",
-            _ => $"The peer is in quarantine. Its experience will count after it has been compared with {TrustRules.MinEvidence:0} local outcomes, or "
-                + $"after {state.RequiredConfirmations} independent peers agree with it.",
+                "The outcomes that the peer shares are ignored, because they match observed outcomes no better than chance.",
+            _ => $"The peer is in quarantine, so the outcomes that it shares are ignored. They will count after they have been compared with "
+                + $"{TrustRules.MinEvidence:0} local outcomes, or after {state.RequiredConfirmations} independent peers agree with them.",
         };
 
     private static ReputationReason CreateReason(string kind, Tally tally, string text) =>

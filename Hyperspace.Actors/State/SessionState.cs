@@ -187,7 +187,10 @@ internal sealed partial record SessionState
         if (Completed.Contains(reserve.ReservationId))
             return new Refusal(ErrorCodes.Conflict, $"Reservation '{reserve.ReservationId}' is already completed. Use another id.");
         if (reserve.IdempotencyKey is { } key && IdempotentOperations.ContainsKey(key))
-            return new Refusal(ErrorCodes.Conflict, $"Idempotency key '{key}' is already in use in this session. Recall that operation, or use a new key.");
+            return new Refusal(
+                ErrorCodes.Conflict,
+                $"Idempotency key '{key}' is already in use in this session. Look up the result of the earlier operation, or use a new key."
+            );
         if (ValidateOperation(reserve.Operation, reserve.Amount, reserve.InputHash, policy, now) is { } refusal)
             return refusal;
         if (
@@ -200,8 +203,8 @@ internal sealed partial record SessionState
         {
             return new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid reservation: the id, operation and idempotency key must have 1 to {SessionLimits.MaxNameLength} characters, and the "
-                    + $"channel and input hash at most {SessionLimits.MaxNameLength}."
+                $"Invalid reservation: the id, operation and idempotency key must each have 1 to {SessionLimits.MaxNameLength} characters. "
+                    + $"The channel key and input hash can each have at most {SessionLimits.MaxNameLength} characters."
             );
         }
 

@@ -102,7 +102,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             Sender.Tell(
                 new Refusal(
                     ErrorCodes.InvalidParams,
-                    "'stateless' applies only to stdio:// servers, which several processes can run. Omit it for an HTTP server."
+                    "'stateless' applies only to stdio:// servers, where it lets several processes each run their own instance. Omit it for an HTTP server."
                 )
             );
             return;

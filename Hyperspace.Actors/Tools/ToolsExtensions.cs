@@ -92,7 +92,7 @@ public static class ToolsExtensions
         }
         catch (IOException e)
         {
-            log.Warning("{0} Until then, all tools run in this process.", e.Message);
+            log.Warning("{0} Until this is fixed, all tools run in this process.", e.Message);
             return null;
         }
     }

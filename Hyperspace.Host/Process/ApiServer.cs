@@ -110,7 +110,7 @@ internal static class ApiServer
         var (body, errorStatus) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
         if (body is null)
         {
-            await WriteErrorAsync(context, errorStatus, $"The request body exceeds {ApiLimits.MaxRequestBytes} bytes or timed out.");
+            await WriteErrorAsync(context, errorStatus, $"The request body exceeds {ApiLimits.MaxRequestBytes} bytes or was not received in time.");
             return;
         }
 

@@ -66,7 +66,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
         if (ValidateEndpoint(GetAkkaEndpoint(listen)) is { } problem)
         {
-            warn($"{problem} Until then, this process does all the work.");
+            warn($"{problem} Until this is fixed, this process does all the work.");
             return null;
         }
 
@@ -153,9 +153,9 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
     private string? ValidateGateway(GatewayEntry gateway) =>
         gateway.BuildDigest != ClusterMemberExtensions.BuildDigest
-            ? "This process runs a different build than the leader and will join when both run the same build."
+            ? "This process runs a different build than the leader. It will join the cluster when both run the same build."
         : gateway.SettingsDigest != ClusterMemberExtensions.GetSettingsDigest(options)
-            ? "The --chains, --max-credit, --profile or failed-call policy of this process differs from the leader's. "
+            ? "This process and the leader differ in --chains, --max-credit, --profile or the refund policy for failed calls. "
                 + "Use the same settings for all processes."
         : IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!)
             ? "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen."

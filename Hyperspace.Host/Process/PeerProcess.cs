@@ -111,7 +111,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                 if (RestoreDirectory.HasIncompleteRestore(options.DataDirectory))
                 {
                     throw new CommandException(
-                        $"A restore into {options.DataDirectory} was interrupted. Run 'hyperspace restore' again to restart it from the beginning."
+                        $"Restoring a backup into {options.DataDirectory} was interrupted. Run 'hyperspace restore' again to start over."
                     );
                 }
 

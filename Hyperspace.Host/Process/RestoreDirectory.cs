@@ -107,8 +107,8 @@ internal sealed class RestoreDirectory : IDisposable
         )
         {
             throw new CommandException(
-                $"{_directory} is not empty and will not be overwritten. "
-                    + $"Specify another directory with --data, or stop the peer that uses this directory and move the directory away."
+                $"{_directory} is not empty and will not be overwritten. Specify another directory with --data. "
+                    + $"Alternatively, stop the peer that uses this directory, then move the directory away."
             );
         }
     }

@@ -119,7 +119,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
 
         return Records.Put(key.Span, value.Span, source, now)
             ? (value, null)
-            : (default, "The record store is full, and the stored records are closer to this peer.");
+            : (default, "The record store is full. The keys of the stored records are closer to this peer's id than the new key, so no record was evicted.");
     }
 
     /// <summary>

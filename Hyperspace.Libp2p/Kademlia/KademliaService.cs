@@ -161,7 +161,10 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
 
         if (!stored.Span.SequenceEqual(value.Span))
         {
-            throw new ArgumentException("A better value is already stored for this key. Get that value and put a value that supersedes it.", nameof(value));
+            throw new ArgumentException(
+                "This key already has a value that the validator prefers to the new one. Get the stored value, then put a value that supersedes it.",
+                nameof(value)
+            );
         }
 
         return await _maintenance.AnnounceRecordAsync(key, stop.Token).ConfigureAwait(false);

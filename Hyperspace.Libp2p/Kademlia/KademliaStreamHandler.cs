@@ -25,7 +25,7 @@ internal sealed class KademliaStreamHandler(KademliaNode node, KademliaOptions o
                 var message = Message.Parser.ParseFrom(bytes);
                 var (reply, refusal) = IsServing
                     ? node.WithLock(s => s.Handle(message, stream.RemotePeer, time.GetUtcNow()))
-                    : ServerReply.Refused("This peer is in client mode.");
+                    : ServerReply.Refused("This peer is in DHT client mode and does not serve requests.");
                 if (refusal is not null)
                 {
                     logger.LogDebug("Rejected a Kademlia {Type} request from {Peer}: {Why}", message.Type, stream.RemotePeer, refusal);

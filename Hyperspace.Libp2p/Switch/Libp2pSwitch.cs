@@ -137,7 +137,9 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             var connection = _connections.SelectBest(peer, runOnLimited) ?? await DialPeerAsync(peer, cancellationToken).ConfigureAwait(false);
             if (connection.Limited && !runOnLimited)
             {
-                throw new IOException($"Peer {peer} is reachable only over a limited relay connection, which {protocols[0]} does not support.");
+                throw new IOException(
+                    $"Peer {peer} is reachable only over a limited relay connection, and the protocol {protocols[0]} cannot use such connections."
+                );
             }
 
             connection.LastUsedAt = _options.TimeProvider.GetTimestamp();

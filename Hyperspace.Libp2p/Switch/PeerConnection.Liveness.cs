@@ -38,7 +38,8 @@ internal sealed partial class PeerConnection
     }
 
     /// <summary>Aborts a dead connection without sending GoAway.</summary>
-    public void AbortAsDead() => Abort(new IOException("The connection is dead: the peer responds only on another connection."));
+    public void AbortAsDead() =>
+        Abort(new IOException("The connection is dead: the peer no longer responds on it, although it responds on another connection."));
 
     // The methods below are called under the lock.
 

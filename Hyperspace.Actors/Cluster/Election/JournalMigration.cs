@@ -51,7 +51,7 @@ internal static class JournalMigration
         if (!JournalAccess.HasJournalFiles(dataDirectory) && await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is string location)
         {
             throw new DatabaseException(
-                $"The database {url} is empty, and this peer's data, including its funds, is still in {location}. "
+                $"The database {url} is empty. This peer's data, including its funds, is still in {location}. "
                     + $"Start the peer there first to migrate the data. If those files are lost, recreate the database."
             );
         }

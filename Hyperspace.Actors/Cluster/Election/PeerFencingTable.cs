@@ -50,8 +50,8 @@ internal static class PeerFencingTable
         {
             throw new DatabaseException(
                 $"{url} belongs to peer {owner}, but {dataDirectory} contains the keys of peer {self}. Use a separate database for each peer. To add "
-                    + $"a process to the existing peer, run 'hyperspace cluster export FILE' on a machine that runs it, then 'hyperspace cluster import "
-                    + $"FILE' on this machine with an empty data directory."
+                    + $"a process to the existing peer, run 'hyperspace cluster export FILE' on a machine that runs that peer. "
+                    + $"Then run 'hyperspace cluster import FILE' on this machine with an empty data directory."
             );
         }
 

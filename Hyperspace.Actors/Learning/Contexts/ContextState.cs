@@ -54,7 +54,8 @@ internal sealed record ContextState
         : ClosedContextIds.Contains(contextId)
             ? new Refusal(
                 ErrorCodes.InvalidParams,
-                "The context has already been credited with an outcome. Call learning.context to get a new context, or record the run without contextId."
+                "Each context can be used for only one run, and this one has already been credited with an outcome. "
+                    + "Call learning.context to get a new context, or record the run without contextId."
             )
         : new Refusal(
             ErrorCodes.InvalidParams,

@@ -68,14 +68,17 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         var author = envelope.Author.ToString();
         if (envelope.Type != EnvelopeTypes.ExemplarCredits || credits.TaskType != taskType)
         {
-            refusal = new Refusal(ErrorCodes.BadEnvelope, "The envelope does not contain exemplar credits for the topic's task type.");
+            refusal = new Refusal(
+                ErrorCodes.BadEnvelope,
+                "The envelope does not contain exemplar credits (usage counts of example runs) for the task type of this gossip topic."
+            );
         }
         else if (credits.Credits.Count is 0 or > MaxPerEnvelope || !credits.Credits.All(IsValidCredit))
         {
             refusal = new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid exemplar credits: expected 1 to {MaxPerEnvelope} entries, each with a 32-byte run id, 1 to {MaxCount} retrievals, and no "
-                    + $"more successes than retrievals."
+                $"Invalid exemplar credits: expected 1 to {MaxPerEnvelope} entries. "
+                    + $"Each entry needs a 32-byte run id and a retrieval count of 1 to {MaxCount}. Its success count must not exceed its retrieval count."
             );
         }
 

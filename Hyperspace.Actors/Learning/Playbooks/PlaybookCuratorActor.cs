@@ -124,7 +124,10 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
         if (command.Execution?.Length > MaxExecutionLength)
         {
             Sender.Tell(
-                new Refusal(ErrorCodes.TooLarge, $"The execution exceeds the maximum of {MaxExecutionLength} characters. Pass the trajectory id instead.")
+                new Refusal(
+                    ErrorCodes.TooLarge,
+                    $"The description of the execution exceeds the maximum of {MaxExecutionLength} characters. Pass the run's trajectory id instead."
+                )
             );
             return;
         }

@@ -115,13 +115,14 @@ public static partial class PlaybookRules
             : !delta.Bullets.All(IsValidBullet)
                 ? new Refusal(
                     ErrorCodes.InvalidParams,
-                    "Invalid bullet: expected a section name of a-z and '-', a single line of visible text, counters within the limit, and "
-                        + "trajectory ids as sources."
+                    "Invalid bullet in the playbook delta. The section name may contain only a-z and '-', and the text must be a single line of "
+                        + "visible characters. The counters must be within the limit, and the sources must be trajectory ids."
                 )
             : !delta.Tombstones.All(IsValidTombstone)
                 ? new Refusal(
                     ErrorCodes.InvalidParams,
-                    $"Invalid tombstone: expected a bullet id and valid counters for at most {MaxAuthorsSeen} authors, sorted by author."
+                    $"Invalid tombstone (the record of a deleted playbook bullet): expected a bullet id and valid counters. "
+                        + $"The counters must be sorted by author and cover at most {MaxAuthorsSeen} authors."
                 )
             : null;
     }

@@ -56,7 +56,8 @@ internal sealed class ReflectorActor : HandlerActor
             if (long.IsPow2(_skippedCount))
             {
                 _log.Warning(
-                    "Reflection queue overflow for task type {0}: the reflector is too slow, and {1} runs so far were rated by their outcome alone.",
+                    "Runs of task type {0} arrive faster than the reflector can analyze them. "
+                        + "So far, {1} runs have skipped the analysis and were rated by their outcome alone.",
                     finished.TaskType,
                     _skippedCount
                 );

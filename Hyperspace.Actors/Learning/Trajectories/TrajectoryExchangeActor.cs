@@ -158,7 +158,10 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         {
             Context.Parent.Tell(new TrajectoryMessages.ActivationRequested());
             replyTo.Tell(
-                new Refusal(ErrorCodes.RateLimited, "Too many records are waiting for the task type to become active. Send the remaining records later.")
+                new Refusal(
+                    ErrorCodes.RateLimited,
+                    "This peer has not loaded the task type yet, and too many of its records are already queued. Send the remaining records later."
+                )
             );
         }
         else

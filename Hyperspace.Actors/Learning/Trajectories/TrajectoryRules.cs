@@ -69,7 +69,10 @@ public static class TrajectoryRules
 
         if (run.BodyHash.Length is not (0 or 32) || (run.BodyHash.Length == 0) != (run.BodyBytes == 0) || run.BodyBytes > MaxEnvelopeBytes)
         {
-            return Invalid($"Invalid body reference: a truncated run needs a 32-byte SHA-256 hash and a body size of at most {MaxEnvelopeBytes} bytes.");
+            return Invalid(
+                $"Invalid reference to the full run: a truncated run must include the full run's 32-byte SHA-256 hash and its size. "
+                    + $"The size must be at most {MaxEnvelopeBytes} bytes."
+            );
         }
 
         if (run.RecordedMs > MaxUnixMs)

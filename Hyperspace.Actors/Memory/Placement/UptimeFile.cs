@@ -35,7 +35,11 @@ internal sealed class UptimeFile(string dataDirectory)
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException or ArgumentException)
         {
-            throw new InvalidDataException($"{Path} is corrupt. Without this file, replica peers requalify after one day of observation.", e);
+            throw new InvalidDataException(
+                $"{Path} is corrupt. It records the uptime of the peers that host replicas. "
+                    + $"Without it, each of those peers must be observed for one day before it qualifies again.",
+                e
+            );
         }
     }
 

@@ -70,7 +70,13 @@ internal sealed partial class ReplicaHostActor
     {
         if (!_services.HostsReplicas || !_ring.PreferenceList(put.Vnode).Contains(_services.LocalPeerId))
         {
-            Sender.Tell(new Refusal(ErrorCodes.NotFound, "This peer does not host the vnode. Send the records to a peer in the vnode's preference list."));
+            Sender.Tell(
+                new Refusal(
+                    ErrorCodes.NotFound,
+                    "This peer does not host the vnode (partition) that these records belong to. "
+                        + "Send the records to one of the peers in the vnode's preference list."
+                )
+            );
             return;
         }
 

@@ -47,7 +47,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
                     Self,
                     Sender,
                     success: reply => reply.ToMessage(),
-                    failure: e => new Refusal(ErrorCodes.Timeout, $"The channels did not respond: {e.Message} Try again.")
+                    failure: e => new Refusal(ErrorCodes.Timeout, $"This peer could not load its payment channels: {e.Message} Try again.")
                 )
         );
         Command<Checked>(OnChecked);
@@ -81,7 +81,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
         var reply = await _registry.Get<ActorKeys.Channels>().Ask<object>(new GetChannelTotals(), AskTimeout);
         if (reply is not ChannelTotals totals)
         {
-            return reply as Refusal ?? new Refusal(ErrorCodes.Internal, "The channel list did not respond.");
+            return reply as Refusal ?? new Refusal(ErrorCodes.Internal, "This peer could not load its payment channel list.");
         }
 
         var channel = totals.Paying.FirstOrDefault(c => c.ChannelId == begin.ChannelId);
@@ -96,8 +96,8 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
                 {
                     return new Refusal(
                         ErrorCodes.PaymentInsufficient,
-                        $"This peer's wallet has {balance} units of {chain.Options.Token.Currency} on chain {begin.ToChainId}, but the new channel needs "
-                            + $"up to {needed}. Tokens are not bridged automatically. Fund the wallet on that chain first."
+                        $"This peer's wallet has {balance} micro-units of {chain.Options.Token.Currency} on chain {begin.ToChainId}, but the new "
+                            + $"channel needs up to {needed}. Tokens are not moved between chains automatically. Fund the wallet on that chain first."
                     );
                 }
             }
@@ -147,7 +147,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
         var payers = _registry.Get<ActorKeys.PayerChannels>();
         if (await payers.Ask<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) is not PayerChannelHistory history)
         {
-            return new StepEnded(id, null, null, "The channels to this payee did not respond.");
+            return new StepEnded(id, null, null, "This peer could not load its payment channels to this payee.");
         }
 
         if (TransferState.Observe(transfer, history.Channels) is { } seen)

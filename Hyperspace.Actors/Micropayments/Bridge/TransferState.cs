@@ -139,8 +139,8 @@ internal sealed record TransferState
             ),
             _ => new TransferEvents.Failed(
                 transfer.Begun.ChannelId,
-                $"The new channel could not be opened: {refusal.Message} {transfer.Moved} was refunded to this peer's wallet on chain "
-                    + $"{transfer.Begun.FromChainId}."
+                $"The new channel could not be opened: {refusal.Message} The remaining deposit of {transfer.Moved} was refunded to this peer's "
+                    + $"wallet on chain {transfer.Begun.FromChainId}."
             ),
         };
 

@@ -45,8 +45,8 @@ internal sealed partial class ChannelListActor : JournaledActor
                     ? new ChannelListed(admit.PayerId)
                     : new Refusal(
                         ErrorCodes.RateLimited,
-                        $"Refund limit reached: {ChannelLimits.RefundsPerWindow} failed calls were refunded today, and your spending on served calls "
-                            + $"does not cover more refunds."
+                        $"Refund limit reached: {ChannelLimits.RefundsPerWindow} failed calls were refunded today. "
+                            + $"Further refunds are limited by the amount that you have spent on successful calls."
                     )
             )
         );

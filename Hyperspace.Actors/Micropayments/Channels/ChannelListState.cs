@@ -88,9 +88,9 @@ internal sealed partial record ChannelListState
             { Deposit.IsZero: false } when !room.Covers(admit.Deposit.MicroUnits) => (
                 null,
                 Refuse(
-                    $"Insufficient credit: {new Amount((ulong)room.AvailableMicro, admit.Deposit.Currency)} of the payer's "
-                        + $"{new Amount(room.LimitMicro, admit.Deposit.Currency)} limit is available for this channel. "
-                        + $"Use an open channel, or settle first."
+                    $"Insufficient credit: only {new Amount((ulong)room.AvailableMicro, admit.Deposit.Currency)} is available for this channel, out "
+                        + $"of the payer's credit limit of {new Amount(room.LimitMicro, admit.Deposit.Currency)}. "
+                        + $"Use a channel that is already open, or settle the amount owed first."
                 )
             ),
             _ => (new ChannelListEvents.PayeeAdmitted(admit.ChannelId, admit.PayerPeerId, admit.Deposit), null),

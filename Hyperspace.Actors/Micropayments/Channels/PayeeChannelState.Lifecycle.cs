@@ -185,8 +185,8 @@ internal sealed partial record PayeeChannelState
                 return RefuseVoucher(
                     null,
                     ErrorCodes.PaymentInsufficient,
-                    $"The final voucher is too low: {ToAmount(SpentMicro)} was spent and {ToAmount(SettledMicro)} was settled. "
-                        + $"Sign a voucher for {ToAmount(MinFinalMicro)}.",
+                    $"The final voucher is too low. The payer has spent {ToAmount(SpentMicro)}, and {ToAmount(SettledMicro)} has already been "
+                        + $"settled. Sign a voucher for {ToAmount(MinFinalMicro)}.",
                     MinFinalMicro
                 );
             }
@@ -202,7 +202,7 @@ internal sealed partial record PayeeChannelState
                 return RefuseVoucher(
                     null,
                     ErrorCodes.PaymentStaleVoucher,
-                    $"The final voucher does not account for {ToAmount(CallRefundsMicro)} refunded for failed calls. "
+                    $"The final voucher is too high, because it does not deduct the {ToAmount(CallRefundsMicro)} that was refunded for failed calls. "
                         + $"Sign a voucher for {ToAmount(MinFinalMicro)}.",
                     MinFinalMicro
                 );
@@ -258,7 +258,8 @@ internal sealed partial record PayeeChannelState
             _ when !terms.Payee.Equals(localTerms.Payee) => "The payee's address does not match this peer's wallet.",
             _ when !terms.Token.Equals(localTerms.Token) || !terms.Escrow.Equals(localTerms.Escrow) || terms.ChainId != localTerms.ChainId =>
                 "The token, escrow and chain must match this peer's payment terms.",
-            _ when terms.Domain != (uint)ChannelDomain.Native => "Channels between peers must use the native voucher domain.",
+            _ when terms.Domain != (uint)ChannelDomain.Native =>
+                "Channels between peers must sign vouchers in the native EIP-712 domain, not the legacy domain.",
             _ when terms.Currency != localTerms.Currency => $"Unsupported currency: this peer accepts {localTerms.Currency}.",
             _ when terms.DepositMicro == 0 => "The deposit must be greater than zero.",
             _ when escrow is not null => null,

@@ -28,8 +28,8 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 meter.StreamId,
                 ErrorCodes.Conflict,
-                "The stream cannot be metered: its cost is already final, its request ID was used for a call, or it is too old to be tracked. "
-                    + "Start a new stream."
+                "No more payments can be charged for this stream. "
+                    + "The stream has ended or is too old, or its request ID was already used for a call. Start a new stream."
             );
         }
 
@@ -49,7 +49,8 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 meter.StreamId,
                 ErrorCodes.PaymentInsufficient,
-                $"The stream needs {ToAmount(amount)} more, but the voucher balance is {Balance}. Send a voucher for at least {ToAmount(SpentMicro + amount)}.",
+                $"The stream costs another {ToAmount(amount)}, but only {Balance} of the accepted vouchers is unspent. "
+                    + $"Send a voucher for at least {ToAmount(SpentMicro + amount)}.",
                 SpentMicro + amount
             );
         }
@@ -76,7 +77,8 @@ internal sealed partial record PayeeChannelState
         RefuseVoucher(
             null,
             ErrorCodes.PaymentInsufficient,
-            $"The voucher balance is {Balance}, but {wait.Amount} is required. Send a voucher for at least {ToAmount(SpentMicro + wait.Amount.MicroUnits)}.",
+            $"Only {Balance} of the accepted vouchers is unspent, but {wait.Amount} is required. "
+                + $"Send a voucher for at least {ToAmount(SpentMicro + wait.Amount.MicroUnits)}.",
             SpentMicro + wait.Amount.MicroUnits
         ).Reply;
 }

@@ -37,7 +37,7 @@ internal sealed partial record PayeeChannelState
                     accept.RequestId,
                     ErrorCodes.Conflict,
                     before.IsVoided
-                        ? "This request was already reported as unpaid and voided. Retry with a new request ID."
+                        ? "This request ID was voided when an earlier status query found the request unpaid. Retry with a new request ID."
                         : "This request was already paid with a different voucher or at a lower price. Retry with a new request ID."
                 );
         }
@@ -67,7 +67,7 @@ internal sealed partial record PayeeChannelState
                 : RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.PaymentInsufficient,
-                    $"The request costs {accept.Price}, but the voucher provides a balance of only {ToAmount(balance)}. "
+                    $"The request costs {accept.Price}, but the voucher covers only {ToAmount(balance)} beyond the amount already spent. "
                         + $"Sign a voucher for at least {ToAmount(required)}.",
                     required
                 );
@@ -152,7 +152,7 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 spend.RequestId,
                 ErrorCodes.PaymentInsufficient,
-                $"The request costs {spend.Amount}, but the voucher balance is {ToAmount(AcceptedMicro - SpentMicro)}. "
+                $"The request costs {spend.Amount}, but only {ToAmount(AcceptedMicro - SpentMicro)} of the accepted vouchers is unspent. "
                     + $"Send a voucher for at least {ToAmount(required)}.",
                 required
             );
@@ -200,7 +200,8 @@ internal sealed partial record PayeeChannelState
         {
             return Refuse(
                 ErrorCodes.RateLimited,
-                $"Too many unpaid requests ({VoidedSinceVoucher}) were queried since the last voucher. Pay for a request first."
+                $"Too many status queries for unpaid requests ({VoidedSinceVoucher}) were made since the last voucher. "
+                    + $"Pay for a request before you query another."
             );
         }
 

@@ -159,7 +159,8 @@ internal sealed partial class PayerChannelActor
         if (status.PayeeStanding is { } payeeStanding && State.RecoverMissingPayments(payeeStanding, status.RequestId) is { } lost)
         {
             Log.Warning(
-                "Payments missing from the journal of {0} were recovered from the payee's proof. This can happen after a backup is restored.",
+                "The journal of {0} was missing payments, which the payee has proved and which are now recovered. "
+                    + "This can happen after a backup is restored.",
                 PersistenceId
             );
             CommitDeferred(lost);

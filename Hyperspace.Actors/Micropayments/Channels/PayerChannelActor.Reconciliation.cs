@@ -151,7 +151,8 @@ internal sealed partial class PayerChannelActor
         if (missingEvents is not null)
         {
             Log.Warning(
-                "Payments or channels missing from the journal of {0} were recovered from the payee's proof. This can happen after a backup is restored.",
+                "The journal of {0} was missing payments or channels, which the payee has proved and which are now recovered. "
+                    + "This can happen after a backup is restored.",
                 PersistenceId
             );
         }

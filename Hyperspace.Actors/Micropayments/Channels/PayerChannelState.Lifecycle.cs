@@ -38,8 +38,8 @@ internal sealed partial record PayerChannelState
                 null,
                 new Refusal(
                     ErrorCodes.PaymentOverDeposit,
-                    $"Insufficient credit with the payee: {ToAmount(availableMicro)} of the {ToAmount(limitMicro)} limit is available. "
-                        + $"Open the channel with a smaller budget, or fund it on a chain."
+                    $"Insufficient credit with the payee: only {ToAmount(availableMicro)} is available, out of a credit limit of "
+                        + $"{ToAmount(limitMicro)}. Open the channel with a smaller budget, or fund it with an on-chain deposit."
                 )
             ),
             _ => (Propose(ChannelKey, terms, payer, random, open.Deposit.MicroUnits, funded: open.ChainId is not null), null),
@@ -59,7 +59,8 @@ internal sealed partial record PayerChannelState
             _ when Funded => FundingInProgress,
             _ when Contradictions > MaxContradictions => new Refusal(
                 ErrorCodes.ChannelRefused,
-                "This payee has repeatedly kept vouchers that it reported as rejected, so no more vouchers will be signed for it. Use another provider."
+                "This payee has repeatedly claimed to reject a voucher and then kept it. This peer will sign no more vouchers for the payee. "
+                    + "Use another provider."
             ),
             _ => null,
         };

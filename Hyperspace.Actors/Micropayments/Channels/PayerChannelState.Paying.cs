@@ -42,7 +42,8 @@ internal sealed partial record PayerChannelState
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
-                "This payee has repeatedly kept vouchers that it reported as rejected, so no more vouchers will be signed for it. Use another provider."
+                "This payee has repeatedly claimed to reject a voucher and then kept it. This peer will sign no more vouchers for the payee. "
+                    + "Use another provider."
             );
         }
 
@@ -208,7 +209,7 @@ internal sealed partial record PayerChannelState
 
         if (raise.Increment.Currency != Currency || raise.Increment.IsZero)
         {
-            return (null, new Refusal(ErrorCodes.InvalidAmount, $"The increase of a stream payment must be in {Currency} and greater than zero."));
+            return (null, new Refusal(ErrorCodes.InvalidAmount, $"The amount added to a stream's payment must be in {Currency} and greater than zero."));
         }
 
         if (IsClosing || Contradictions > MaxContradictions)

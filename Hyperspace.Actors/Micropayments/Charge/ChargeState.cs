@@ -142,7 +142,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
                     ? Refuse(
                         ErrorCodes.AlreadyServed,
                         "This request was already paid and served, and was not charged again. "
-                            + "The credential is now public on chain, so the response can be retrieved only with the original Idempotency-Key."
+                            + "Anyone can now read the credential on the blockchain, so you need the original Idempotency-Key to retrieve the response."
                     )
                 : new ChargeDecision(null, CreateRepeatedReply(known));
         }
@@ -171,7 +171,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             return Refuse(
                 ErrorCodes.RateLimited,
-                $"This address has reached the limit of {Payments.Count} tracked authorizations. Try again when some have expired."
+                $"This address has reached the limit of {Payments.Count} payment authorizations that this peer stores per address. "
+                    + $"Try again when some have expired."
             );
         }
 
@@ -180,8 +181,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             return Refuse(
                 ErrorCodes.RateLimited,
-                $"This payment would exceed the {ToAmount(options.MaxUnsettledMicro)} limit on unsettled payments, because {ToAmount(UnsettledMicro)} from "
-                    + $"this address is still being settled. Nothing was charged. Try again in a minute."
+                $"This payment would exceed the {ToAmount(options.MaxUnsettledMicro)} limit on unsettled payments. Earlier payments of "
+                    + $"{ToAmount(UnsettledMicro)} from this address are still being settled. Nothing was charged. Try again in a minute."
             );
         }
 
@@ -310,7 +311,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public IReadOnlyList<ChargeEvents.Refunded> GetAbandonedRefunds(PayOptions options, DateTimeOffset now) =>
         [
             .. Open.Where(id => Payments[id] is { IsServed: false } payment && !InService.Contains(id) && IsDue(payment, options, now))
-                .Select(id => new ChargeEvents.Refunded(id, "This peer ended before it had served it.", now)),
+                .Select(id => new ChargeEvents.Refunded(id, "This peer stopped before it served the request.", now)),
         ];
 
     public ChargeState Apply(object evt)

@@ -116,8 +116,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                     Sender.Tell(
                         new Refusal(
                             ErrorCodes.PaymentPending,
-                            $"A payment of {signed} was already sent for this request and its outcome is unknown, but the maximum price is now "
-                                + $"{command.MaxPrice}. Set the maximum price to {signed} to resend the same payment."
+                            $"A payment of {signed} was already sent for this request, and its outcome is unknown. The current maximum price of "
+                                + $"{command.MaxPrice} does not cover that payment. Set the maximum price to {signed} to resend the same payment."
                         )
                     );
                     break;
@@ -214,7 +214,10 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         {
             Sender.Tell(
                 evt is FetchEvents.Authorized || _state.Find(evt.Key, evt.Number) is not { } known
-                    ? new Refusal(ErrorCodes.Conflict, "The server reused a challenge that already has a payment, so no new payment was sent. Try again.")
+                    ? new Refusal(
+                        ErrorCodes.Conflict,
+                        "The server sent a payment challenge that this peer has already responded to, so no new payment was sent. Try again."
+                    )
                     : known
             );
             return;

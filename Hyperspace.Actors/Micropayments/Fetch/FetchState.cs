@@ -131,7 +131,7 @@ internal sealed record FetchState
             FetchOutcome.Unknown => Refuse(
                 ErrorCodes.PaymentPending,
                 $"The authorization for {last.Amount} expired at {last.ExpiresAt:O}, and it is not yet known whether it was used. "
-                    + $"The amount stays reserved, and no new payment is signed, until {last.OutcomeSource} confirms the outcome."
+                    + $"Until {last.OutcomeSource} confirms the outcome, the amount stays reserved and no new payment is signed."
             ),
             FetchOutcome.Paid => Refuse(
                 ErrorCodes.AlreadyServed,

@@ -64,7 +64,7 @@ internal sealed class Entry
         if (nonZero.Count > MaxLines || sums.Values.Any(sum => sum != 0))
         {
             throw new InvalidOperationException(
-                $"An entry must have at most {MaxLines} lines that sum to zero in each currency: {string.Join("; ", nonZero)}."
+                $"A ledger entry can have at most {MaxLines} lines, and they must sum to zero in each currency. Lines: {string.Join("; ", nonZero)}."
             );
         }
 

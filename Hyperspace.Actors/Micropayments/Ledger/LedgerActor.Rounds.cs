@@ -39,9 +39,9 @@ internal sealed partial class LedgerActor
                 : new Refusal(
                     ErrorCodes.Conflict,
                     start == long.MaxValue
-                        ? "There is nothing to close: no channel payments have been made since the last round."
-                        : $"The current round is already closed. Later payments belong to round {RoundState.FormatName(start)}, which can be closed "
-                            + $"after it starts."
+                        ? "There is no settlement round to close: no channel payments have been made since the last round."
+                        : $"The current settlement round is already closed. "
+                            + $"Later payments belong to round {RoundState.FormatName(start)}, which cannot be closed until it has started."
                 );
         }
 

@@ -69,7 +69,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
 
             if (rebuilt.GetPosition() != position)
             {
-                AddDifference($"The ledger is at {position}, but replaying the journal ends at {rebuilt.GetPosition()}.");
+                AddDifference($"The ledger is at journal position {position}, but replaying the journal ends at position {rebuilt.GetPosition()}.");
             }
 
             foreach (var (table, columns, key, accountColumn) in Tables)
@@ -246,7 +246,9 @@ internal sealed class LedgerAuditor(PeerOptions options)
             var balance = queries.GetAccountBalances(name.Name) is [var one] ? one.Balance.Units : "0";
             if (balance != LedgerPage.FormatAmount(sum))
             {
-                AddDifference($"Account {name} has a balance of {balance}, but the channel's books require {LedgerPage.FormatAmount(sum)}.");
+                AddDifference(
+                    $"Account {name} has a balance of {balance}, but according to the channel's own records it should be {LedgerPage.FormatAmount(sum)}."
+                );
             }
         }
     }

@@ -24,7 +24,7 @@ internal static class LedgerQueryHandlers
     public static object Handle(SettlementTable settlements, LedgerCommands.GetSettlements m) =>
         m.Round is null ? settlements.Read(null)
         : RoundState.Parse(m.Round) is { } start ? settlements.Read(start)
-        : new Refusal(ErrorCodes.InvalidParams, $"Invalid round '{m.Round}': expected the start of its period, such as 20261123T075000Z.");
+        : new Refusal(ErrorCodes.InvalidParams, $"Invalid round '{m.Round}': expected the round's start time in UTC, such as 20261123T075000Z.");
 
     private static Refusal? ValidateLimit(int limit) =>
         limit is >= 1 and <= LedgerQueries.MaxRows

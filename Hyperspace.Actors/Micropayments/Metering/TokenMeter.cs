@@ -96,7 +96,12 @@ internal sealed class TokenMeter(
                 yield return new MeteredEvent.AllowanceNeeded(required);
                 if (!await allowance!.WaitAsync(required, timeout, time, cancellationToken).ConfigureAwait(false))
                 {
-                    yield return Stop(new Refusal(ErrorCodes.PaymentInsufficient, $"The stream's allowance is {allowance.Limit}, but {required} is required."));
+                    yield return Stop(
+                        new Refusal(
+                            ErrorCodes.PaymentInsufficient,
+                            $"The payer has allowed this stream to spend {allowance.Limit}, but it needs {required} to continue."
+                        )
+                    );
                     yield break;
                 }
 

@@ -55,7 +55,7 @@ internal sealed class JournalFormat
         _writers.TryGetValue(record.GetType(), out var writer)
             ? writer
             : throw new ArgumentException(
-                $"{record.GetType()} is not mapped in this journal format. Add a mapping to the primitive's JournalFormat.",
+                $"{record.GetType()} is not mapped in this journal format. Add a mapping to the JournalFormat of the component that persists it.",
                 nameof(record)
             );
 }

@@ -86,7 +86,7 @@ public sealed class StoreMirrorSet
                 SqliteFile.Move(path, aside);
                 _log(
                     $"{store.FileName} {reason} and is being rebuilt from the database. The old file was moved to {aside}. "
-                        + $"Delete it once you have confirmed that no data is missing."
+                        + $"Delete the old file once you have confirmed that no data is missing."
                 );
                 if (Synchronize(store, table, cancellationToken) is { } secondReason)
                 {

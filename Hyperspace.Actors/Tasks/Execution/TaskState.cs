@@ -73,7 +73,8 @@ internal sealed record TaskState
                 null,
                 new Refusal(
                     ErrorCodes.TooLarge,
-                    $"The plan's {plan.Steps.Length} steps would exceed the maximum of {TaskLineage.MaxTreeTasks} subtasks in total."
+                    $"The plan has {plan.Steps.Length} steps. Running them would exceed the maximum of {TaskLineage.MaxTreeTasks} subtasks in total, "
+                        + $"across all nesting levels."
                 )
             )
             : (plan, refusal);

@@ -54,7 +54,8 @@ internal static class WorkSessions
 
             if (n == MaxSessions || reply.Refusal is { Code: not ErrorCodes.Conflict })
             {
-                return reply.Refusal ?? new Refusal(ErrorCodes.RateLimited, "This work was requested too many times. Submit a different request.");
+                return reply.Refusal
+                    ?? new Refusal(ErrorCodes.RateLimited, "The same task was submitted to this worker too many times. Submit a different request.");
             }
         }
     }

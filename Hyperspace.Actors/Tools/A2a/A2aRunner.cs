@@ -59,7 +59,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             return ToolRunResult.Failure(
                 ErrorCodes.InvalidParams,
                 $"Cannot reply to a task whose id is shorter than {MinIdLength} characters, because other callers could guess the id. "
-                    + $"Send the whole request in one message."
+                    + $"Start a new task, and send the whole request in one message."
             );
         }
 

@@ -390,7 +390,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     }
 
     private static Refusal CreatePaymentRequired(Amount price) =>
-        new(ErrorCodes.PaymentRequired, $"The provider requires a payment of {price}. The next trace step shows whether it was paid.");
+        new(ErrorCodes.PaymentRequired, $"The provider requires a payment of {price}. The next step in the session's trace shows whether it was paid.");
 
     /// <summary>Returns the price in a payment challenge, or null if the challenge is invalid.</summary>
     private static Amount? ParsePrice(PaymentRequired challenge) =>

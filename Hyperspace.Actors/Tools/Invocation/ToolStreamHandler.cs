@@ -155,7 +155,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, IReadOnlyActorRe
             yield return new VoucherPaymentReply
             {
                 RefusedCode = ErrorCodes.Conflict,
-                RefusedMessage = "No running stream has this request id and payment channel. The voucher was not accepted.",
+                RefusedMessage = "No running stream matches both this request id and this payment channel. The voucher was not accepted.",
             }.ToByteArray();
             yield break;
         }

@@ -26,7 +26,7 @@ internal static class PriceLimits
         {
             ({ } agreed, _) => (ErrorCodes.PriceChanged, $"The tool costs {price}, which exceeds the call's maximum price of {agreed}."),
             (_, { } last) => (ErrorCodes.PriceChanged, $"The tool now costs {price}, but its last quoted or paid price was {last}."),
-            _ => (ErrorCodes.PaymentRequired, $"The tool costs {price} and no price was approved."),
+            _ => (ErrorCodes.PaymentRequired, $"The tool costs {price}, and the caller has not approved a price."),
         };
         return new Refusal(code, $"{message} Nothing was paid. Pass a maxPrice that covers the price, or discover the tool before you call it.")
         {

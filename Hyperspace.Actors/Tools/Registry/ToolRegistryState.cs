@@ -93,7 +93,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         {
             return ToolDecision.Refused(
                 ErrorCodes.TooLarge,
-                $"This peer already describes the maximum of {ToolLimits.MaxTools} skills and agents. Withdraw one first."
+                $"This peer already advertises the maximum of {ToolLimits.MaxTools} skills and agents. Withdraw one first."
             );
         }
 
@@ -112,7 +112,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         var path = $"{command.Type}/{command.Name}";
         return Described.ContainsKey(path)
             ? ToolDecision.Accepted(path, new CapabilityWithdrawn(path))
-            : ToolDecision.Refused(ErrorCodes.NotFound, $"This peer does not describe {path}. Use matrix.search to list skills and agents.");
+            : ToolDecision.Refused(ErrorCodes.NotFound, $"This peer does not advertise {path}. Use matrix.search to list skills and agents.");
     }
 
     /// <summary>Registers or replaces a tool. Repeating an identical registration has no effect.</summary>
@@ -147,8 +147,8 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         replaced.FirstOrDefault(tool => !tool.Definition.Price.IsZero)?.Definition is { } priced
             ? ToolDecision.Refused(
                 ErrorCodes.InvalidParams,
-                $"'{priced.Name}' is already registered at {priced.Price}, and no price was given. Nothing was changed. "
-                    + $"Pass a price to replace the tool, or 0 to make it free."
+                $"'{priced.Name}' is already registered at {priced.Price}, but the new registration has no price. Nothing was changed. "
+                    + $"Pass a price to replace the tool. A price of 0 makes the tool free."
             )
             : null;
 

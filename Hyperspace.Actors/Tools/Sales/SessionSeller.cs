@@ -50,7 +50,8 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
                     route,
                     credentials.Count == 0
                         ? PaymentProblem.Required(
-                            $"'{route.Path}' streams tokens at {definition.Price} per {definition.PerTokens}. Respond to one of the payment challenges."
+                            $"'{route.Path}' streams its output and costs {definition.Price} per {definition.PerTokens} tokens. "
+                                + $"Respond to one of the payment challenges."
                         )
                         : PaymentProblem.Malformed("The request must contain exactly one payment credential.")
                 );
@@ -210,7 +211,7 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
                         error = stopped.Refusal.ToErrorText();
                         break;
                     default:
-                        throw new InvalidOperationException("Unexpected event type in a metered stream without an allowance.");
+                        throw new InvalidOperationException("Unexpected event type in a metered stream that has no spending limit of its own.");
                 }
             }
         }

@@ -28,7 +28,7 @@ internal static class DirectoryFindings
             ? Findings.Warning(
                 "disk",
                 $"The disk that contains {directory} has only {freeBytes / Mebibyte} MiB free.",
-                "Free up disk space before the journals run out of it."
+                "Free up disk space. If the disk fills up, the peer cannot write its journals."
             )
         : Findings.Broken(
             "disk",

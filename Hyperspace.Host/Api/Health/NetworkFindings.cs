@@ -46,9 +46,9 @@ internal static class NetworkFindings
         var port = address.GetValue("tcp") ?? "?";
         var isApi = port == PeerOptions.DefaultApiPort.ToString(CultureInfo.InvariantCulture);
         var portRemedy = isApi
-            ? $"{port} is the default port of the local API. "
-                + $"Use the address shown under 'listen' by 'hyperspace status' on that peer, usually with port {PeerOptions.DefaultPort}."
-            : $"Use the port shown under 'listen' by 'hyperspace status' on that peer (default: {PeerOptions.DefaultPort}).";
+            ? $"{port} is the default port of the local API, which does not accept peer connections. "
+                + $"Run 'hyperspace status' on the other peer, and use the address shown under 'listen'. Its port is usually {PeerOptions.DefaultPort}."
+            : $"Run 'hyperspace status' on the other peer, and use the port shown under 'listen' (default: {PeerOptions.DefaultPort}).";
         var (reason, remedy) = failure.Kind switch
         {
             DialFailureKind.ConnectionRefused => (
@@ -65,7 +65,7 @@ internal static class NetworkFindings
                 $"a different peer ({failure.ActualPeer}) is listening at that address",
                 $"Ask the operator whether the peer ID has changed, for example after a reinstall. If so, use /p2p/{failure.ActualPeer} in the address."
             ),
-            _ => (failure.Reason.TrimEnd('.'), "Use the address shown under 'listen' by 'hyperspace status' on that peer."),
+            _ => (failure.Reason.TrimEnd('.'), "Run 'hyperspace status' on the other peer, and use the address shown under 'listen'."),
         };
         var problem = $"Cannot reach the bootstrap peer {address}: {reason}.";
         return isIsolated ? Findings.Broken("bootstrap", problem, remedy) : Findings.Warning("bootstrap", problem, remedy);
@@ -104,8 +104,8 @@ internal static class NetworkFindings
             yield return Findings.Warning(
                 "bootstrap",
                 "This peer has no connections and no bootstrap address.",
-                "Run 'hyperspace connect' with the address shown under 'listen' by 'hyperspace status' on another peer. "
-                    + "On a local network, start both peers with --mdns."
+                "Run 'hyperspace status' on another peer, and note the address shown under 'listen'. "
+                    + "Then run 'hyperspace connect' with that address on this peer. On a local network, you can instead start both peers with --mdns."
             );
         }
     }

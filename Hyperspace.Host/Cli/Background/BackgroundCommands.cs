@@ -24,7 +24,8 @@ internal static class BackgroundCommands
                     // A follower forwards API calls to the leader, so node.stop would stop the leader.
                     var process = await File.ReadAllTextAsync(standby, cancellationToken);
                     throw new CommandException(
-                        $"The process on {data} is a follower, and this command would stop the leader. To stop the follower, terminate process {process}."
+                        $"The process on {data} is a follower in a cluster, so this command would stop the leader instead. "
+                            + $"To stop the follower, terminate process {process}."
                     );
                 }
 
@@ -104,7 +105,7 @@ internal static class BackgroundCommands
     {
         var address = new Argument<string>("MULTIADDR")
         {
-            Description = "The other peer's address, as shown under 'listen' by 'hyperspace status' on that peer.",
+            Description = "The other peer's address. To find it, run 'hyperspace status' on that peer and look under 'listen'.",
         };
         return new Command("connect", "Connect to another peer and save its address.") { address }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("node.connect", new() { ["multiaddr"] = parsed.GetValue(address) }, ct),

@@ -32,12 +32,12 @@ internal static class NetCommand
         };
         var mode = new Option<string>("--dht-mode")
         {
-            Description = "The DHT mode: server, or client to query without storing records for other peers.",
+            Description = "The DHT mode: server or client. A client sends queries but does not store records for other peers.",
             DefaultValueFactory = _ => "server",
         };
         var messageId = new Option<string>("--message-id")
         {
-            Description = "The format of gossip message IDs: js, or spec, which go-libp2p also uses.",
+            Description = "The format of gossip message IDs: js (as in js-libp2p) or spec (as in the pubsub specification and go-libp2p).",
             DefaultValueFactory = _ => "js",
         };
         var command = new Command(

@@ -70,8 +70,8 @@ internal sealed class StripeOption
             && (url.Scheme == Uri.UriSchemeHttps || (url.Scheme == Uri.UriSchemeHttp && PublicAddresses.IsLoopback(url.Host)))
             ? new StripeOptions(key, method, url)
             : throw CommandException.Usage(
-                $"{addressSource}: invalid Stripe URL. Specify https://HOST, or http://127.0.0.1:PORT for this machine, because the secret key is "
-                    + $"sent to this URL."
+                $"{addressSource}: invalid Stripe URL. The secret key is sent to this URL, so it must be secure. "
+                    + $"Specify https://HOST, or http://127.0.0.1:PORT for this machine."
             );
     }
 

@@ -182,7 +182,10 @@ internal static class A2aEndpoint
         var (body, error) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
         if (body is null)
         {
-            throw new A2aException(A2aError.InvalidParams, $"The request body exceeds {ApiLimits.MaxRequestBytes} bytes or timed out (HTTP {(int)error}).");
+            throw new A2aException(
+                A2aError.InvalidParams,
+                $"The request body exceeds {ApiLimits.MaxRequestBytes} bytes or was not received in time (HTTP {(int)error})."
+            );
         }
 
         if (body.Length == 0)

@@ -38,7 +38,7 @@ internal sealed class A2aTaskService(PeerActors actors, TaskStateWatcher watch, 
             {
                 throw new A2aException(
                     A2aError.UnsupportedOperation,
-                    $"Task '{id}' does not accept more messages. Send the message without a taskId and with the same contextId."
+                    $"Task '{id}' does not accept more messages. To start a new task, send the message with the same contextId but without a taskId."
                 );
             }
         }

@@ -185,7 +185,7 @@ internal sealed class PayServer : IAsyncDisposable
         var (body, errorStatus) = await RequestBody.ReadAsync(context.Request, PayLimits.MaxRequestBytes, cancellationToken);
         if (body is null)
         {
-            await WriteProblemAsync(context, errorStatus, $"The request body exceeds {PayLimits.MaxRequestBytes} bytes or timed out.");
+            await WriteProblemAsync(context, errorStatus, $"The request body exceeds {PayLimits.MaxRequestBytes} bytes or was not received in time.");
             return null;
         }
 

@@ -68,7 +68,7 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
         }
         catch (JsonException e)
         {
-            throw new CommandException($"{_clientsFile} is corrupt: {e.Message} Delete it and allow the actor systems again.");
+            throw new CommandException($"{_clientsFile} is corrupt: {e.Message} Delete it, then add each remote actor system to the allowlist again.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
