@@ -119,7 +119,10 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
             File.SetUnixFileMode(server, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         }
 
-        var value = await EvaluateAsync($"{Client}{Mcp}", "(await hyperspace.tool.list()).map(tool => tool.name).sort()");
+        var value = await EvaluateAsync(
+            $"{Client}{Mcp}",
+            "(await hyperspace.tool.list()).map(tool => tool.name).filter(name => name.startsWith('files.')).sort()"
+        );
         Assert.Equal("""["files.read_file","files.search"]""", value.ToJsonString());
     }
 

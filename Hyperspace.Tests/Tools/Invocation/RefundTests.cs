@@ -83,7 +83,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
 
         var charged = await CallAsync(fail: true);
         Assert.Null(Refund(charged));
-        Assert.Contains("The payment was not refunded: you have reached the limit of 20 refunds", charged.Error, StringComparison.Ordinal);
+        Assert.Contains("The payment was not refunded: Refund limit reached: 20 failed calls were refunded today", charged.Error, StringComparison.Ordinal);
         owed += HostilePeer.Price;
 
         // The refunded total far exceeds the paid total, so neither a successful call nor a new channel enables more refunds.
