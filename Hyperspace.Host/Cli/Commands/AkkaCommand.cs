@@ -13,7 +13,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class AkkaCommand
 {
     public static Command Create() =>
-        new("akka", "Manage access for your Akka.NET actor systems. Requires a peer started with --akka-listen.") { Allow(), Withdraw(), List() };
+        new("akka", "Allow your Akka.NET actor systems to call this peer. Requires a peer started with --akka-listen.") { Allow(), Withdraw(), List() };
 
     private static Command Allow()
     {

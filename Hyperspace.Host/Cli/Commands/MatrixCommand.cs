@@ -8,7 +8,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class MatrixCommand
 {
     public static Command Create() =>
-        new("matrix", "Search and vote on tools, skills and agents. Also publishes this peer's own skills and agents.")
+        new("matrix", "Rank tools and agents by past results, and vote on them. Also publishes this peer's own skills and agents.")
         {
             Search(),
             Feedback(),
