@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
@@ -20,33 +19,6 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
 {
     /// <summary>Whether the worker cannot be reached, or cannot be queried for the status of the payment.</summary>
     public bool IsWorkerUnreachable => End is null && Error?.Code != ErrorCodes.Timeout;
-
-    // The worker did not start the step or is temporarily unavailable. These errors do not count as failures of the step.
-    private static readonly FrozenSet<string> DeclinedCodes = FrozenSet.ToFrozenSet(
-        [
-            ErrorCodes.RateLimited,
-            ErrorCodes.PriceChanged,
-            ErrorCodes.PaymentRequired,
-            ErrorCodes.PaymentInsufficient,
-            ErrorCodes.PaymentOverDeposit,
-            ErrorCodes.ChannelRefused,
-            ErrorCodes.ToolNotFound,
-            ErrorCodes.BridgeStarting,
-        ],
-        StringComparer.Ordinal
-    );
-
-    // Any other worker would fail with the same error.
-    private static readonly FrozenSet<string> FatalCodes = FrozenSet.ToFrozenSet(
-        [ErrorCodes.BudgetExceeded, ErrorCodes.SessionEnded, ErrorCodes.SessionNotFound, ErrorCodes.OperationDenied, ErrorCodes.LoopDetected],
-        StringComparer.Ordinal
-    );
-
-    // The outcome of the call is unknown, so calling another worker could pay twice.
-    private static readonly FrozenSet<string> UnknownOutcomeCodes = FrozenSet.ToFrozenSet(
-        [ErrorCodes.Timeout, ErrorCodes.PaymentPending, ErrorCodes.PeerUnreachable, ErrorCodes.JournalFailed],
-        StringComparer.Ordinal
-    );
 
     /// <summary>Converts the reply to a tool call into a step result.</summary>
     /// <param name="reply">The tool's result or the refusal.</param>
@@ -82,13 +54,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
             ),
         };
 
-    private static StepResult From(Refusal refusal, Amount zero) => new(ClassifyError(refusal.Code), null, refusal, zero);
-
-    private static StepOutcome? ClassifyError(string code) =>
-        UnknownOutcomeCodes.Contains(code) ? null
-        : DeclinedCodes.Contains(code) ? StepOutcome.Declined
-        : FatalCodes.Contains(code) ? StepOutcome.Fatal
-        : StepOutcome.Failed;
+    private static StepResult From(Refusal refusal, Amount zero) => new(StepRetryPolicy.ClassifyError(refusal.Code), null, refusal, zero);
 
     private static StepResult ValidateOutput(string output, string? schema, Amount cost)
     {

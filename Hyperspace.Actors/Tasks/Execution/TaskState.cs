@@ -163,7 +163,7 @@ internal sealed record TaskState
     private static StepState ApplyStepEnded(StepState step, TaskEvents.StepEnded ended)
     {
         var failures = step.Failures + (ended.End == StepOutcome.Failed ? 1 : 0);
-        var isExhausted = ended.End == StepOutcome.Fatal || failures >= step.Step.Tries;
+        var isExhausted = StepRetryPolicy.IsExhausted(ended.End, failures, step.Step.Tries);
         var hasTried = ended.End is StepOutcome.Done or StepOutcome.Failed && step.Worker is not null;
         return step with
         {

@@ -1,0 +1,45 @@
+using System.Collections.Frozen;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Tasks.Execution;
+
+/// <summary>Decides whether a step that did not succeed is retried on another worker or fails the task.</summary>
+internal static class StepRetryPolicy
+{
+    // The worker did not start the step or is temporarily unavailable. These errors do not count as failures of the step.
+    private static readonly FrozenSet<string> DeclinedCodes = FrozenSet.ToFrozenSet(
+        [
+            ErrorCodes.RateLimited,
+            ErrorCodes.PriceChanged,
+            ErrorCodes.PaymentRequired,
+            ErrorCodes.PaymentInsufficient,
+            ErrorCodes.PaymentOverDeposit,
+            ErrorCodes.ChannelRefused,
+            ErrorCodes.ToolNotFound,
+            ErrorCodes.BridgeStarting,
+        ],
+        StringComparer.Ordinal
+    );
+
+    // Any other worker would fail with the same error.
+    private static readonly FrozenSet<string> FatalCodes = FrozenSet.ToFrozenSet(
+        [ErrorCodes.BudgetExceeded, ErrorCodes.SessionEnded, ErrorCodes.SessionNotFound, ErrorCodes.OperationDenied, ErrorCodes.LoopDetected],
+        StringComparer.Ordinal
+    );
+
+    // The outcome of the call is unknown, so calling another worker could pay twice.
+    private static readonly FrozenSet<string> UnknownOutcomeCodes = FrozenSet.ToFrozenSet(
+        [ErrorCodes.Timeout, ErrorCodes.PaymentPending, ErrorCodes.PeerUnreachable, ErrorCodes.JournalFailed],
+        StringComparer.Ordinal
+    );
+
+    /// <summary>Returns how an error code ends an attempt, or null if the outcome is unknown and the same call must be repeated.</summary>
+    public static StepOutcome? ClassifyError(string code) =>
+        UnknownOutcomeCodes.Contains(code) ? null
+        : DeclinedCodes.Contains(code) ? StepOutcome.Declined
+        : FatalCodes.Contains(code) ? StepOutcome.Fatal
+        : StepOutcome.Failed;
+
+    /// <summary>Returns whether a step has failed permanently, either with a fatal error or because it has used all its tries.</summary>
+    public static bool IsExhausted(StepOutcome outcome, int failures, int maxTries) => outcome == StepOutcome.Fatal || failures >= maxTries;
+}
