@@ -94,7 +94,7 @@ public class OnnxEmbedderTests
         alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
         var hits = await Eventually.PollAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
         Assert.Equal("umbrella", hits[0].Capability.Name);
-        Assert.Contains("semantically similar", hits[0].Why, StringComparison.Ordinal);
+        Assert.Contains("Semantically similar", hits[0].Why, StringComparison.Ordinal);
     }
 
     [Fact]

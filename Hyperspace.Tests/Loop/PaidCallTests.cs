@@ -110,11 +110,19 @@ public class PaidCallTests(ITestOutputHelper output)
             );
             Assert.InRange(paidSide - signedSide, 0, Burst * PaidPair.Price);
 
-            await pair.UntilAsync("no payment is in flight or reserved, and the session has recorded all refunds", async () =>
-                !(await PaidPair.ChannelAsync(pair.Payer, "payer")).InFlight
-                && (await pair.SessionAsync(session))["budget"]! is var budget
-                && budget["reserved"]!.GetValue<decimal>() == 0
-                && budget["spent"]!.GetValue<decimal>() == (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent - paid
+            await Eventually.PollAsync(
+                async () =>
+                {
+                    var budget = (await pair.SessionAsync(session))["budget"]!;
+                    var (payerChannel, payeeChannel) = (await PaidPair.ChannelAsync(pair.Payer, "payer"), await PaidPair.ChannelAsync(pair.Payee, "payee"));
+                    return (
+                        payerChannel.InFlight,
+                        Reserved: budget["reserved"]!.GetValue<decimal>(),
+                        Spent: budget["spent"]!.GetValue<decimal>(),
+                        Earned: payeeChannel.Spent - paid
+                    );
+                },
+                state => state is { InFlight: false, Reserved: 0 } && state.Spent == state.Earned
             );
             var payer = await PaidPair.ChannelAsync(pair.Payer, "payer");
             var payee = await PaidPair.ChannelAsync(pair.Payee, "payee");

@@ -31,7 +31,7 @@ public class EmbedderTests
         alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
         var hits = await Eventually.PollAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
         Assert.Equal("umbrella", hits[0].Capability.Name);
-        Assert.Contains("semantically similar", hits[0].Why, StringComparison.Ordinal);
+        Assert.Contains("Semantically similar", hits[0].Why, StringComparison.Ordinal);
         Assert.Equal("umbrella", (await alice.SearchAsync("i, jane@example.com, am wet"))[0].Capability.Name);
         Assert.DoesNotContain(sent, text => text.Contains('@', StringComparison.Ordinal));
         stub.Fails = true;
