@@ -44,7 +44,13 @@ public static class Libp2pTelemetry
         Meter.CreateHistogram("rpc.server.call.duration", "s", "Duration of inbound calls from other peers.", null, DurationBuckets);
 
     internal static Histogram<double> Dials { get; } =
-        Meter.CreateHistogram("hyperspace.dial.duration", "s", "Duration of outbound dials, until the connection is secured or fails.", null, DurationBuckets);
+        Meter.CreateHistogram(
+            "hyperspace.dial.duration",
+            "s",
+            "Duration of outbound dials, measured until the connection is secured or the dial fails.",
+            null,
+            DurationBuckets
+        );
 
     internal static Histogram<double> Lookups { get; } =
         Meter.CreateHistogram("hyperspace.dht.lookup.duration", "s", "Duration of DHT queries.", null, DurationBuckets);

@@ -146,7 +146,10 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         {
             if (_nodes.FindNode(chainId) is null)
             {
-                Log.Warning("Chain {0} has pending transactions but is no longer configured. They will resume when the chain is configured again.", chainId);
+                Log.Warning(
+                    "Chain {0} has pending transactions but is no longer configured. The transactions will resume when the chain is configured again.",
+                    chainId
+                );
             }
 
             Self.Tell(new CheckChain(chainId));
@@ -243,7 +246,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             _state = _state.MarkSent(id, _time.GetUtcNow(), problem);
             if (problem is not null)
             {
-                Log.Warning("Failed to send the transaction for intent {0}; will retry: {1}", id, problem);
+                Log.Warning("Failed to send the transaction with intent ID {0}; will retry: {1}", id, problem);
             }
         }
 

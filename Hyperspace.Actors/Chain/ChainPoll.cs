@@ -38,7 +38,8 @@ internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult result, IWa
                 ? (
                     new ChainEvents.Rejected(
                         intent.Id,
-                        $"Another program used nonce {newest.Nonce} of this peer's wallet. The transaction was not executed.",
+                        $"The transaction was not executed, because another program used its nonce ({newest.Nonce}) to send a different transaction "
+                            + $"from this peer's wallet.",
                         now
                     ),
                     false,

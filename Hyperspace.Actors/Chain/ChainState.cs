@@ -160,7 +160,7 @@ internal sealed record ChainState
             },
             ChainEvents.Executed e => Close(e.IntentId, i => i with { Executed = e }),
             ChainEvents.Rejected e => Close(e.IntentId, i => i with { RejectionReason = e.Reason }),
-            _ => throw new InvalidOperationException($"Unexpected event {evt.GetType()} for chain transactions."),
+            _ => throw new InvalidOperationException($"Unexpected event type {evt.GetType()} in the journal of blockchain transactions."),
         };
 
     /// <summary>Records an attempt to send an intent's newest transaction, with the error if the attempt failed.</summary>

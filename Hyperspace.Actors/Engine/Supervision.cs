@@ -63,7 +63,7 @@ internal static class Supervision
                 catch (AskTimeoutException)
                 {
                     system.Log.Warning(
-                        "Recovery of {0} from its journal did not complete within {1} s. Until it completes, {2}.",
+                        "Recovery of {0} from its journal did not complete within {1} s. Until the recovery completes, {2}.",
                         typeof(TKey).Name,
                         RecoveryTimeout.TotalSeconds,
                         consequence

@@ -61,7 +61,9 @@ internal sealed class TypedData
         var fields = GetFields(type);
         if (value.Count > fields.Count)
         {
-            throw new FormatException($"The {type} value has members that its type does not declare. These members would not be signed.");
+            throw new FormatException(
+                $"The {type} value has members that its type does not declare. The value is rejected, because the signature would not cover those members."
+            );
         }
 
         var encoded = new byte[Word * (fields.Count + 1)];

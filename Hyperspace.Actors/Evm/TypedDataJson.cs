@@ -105,7 +105,10 @@ internal static class TypedDataJson
         {
             return json.ValueKind != JsonValueKind.Null
                 ? ReadStruct(types, type, json, depth)
-                : throw new FormatException($"A {type} value cannot be null, because signers encode null inconsistently. Use {type}[], which can be empty.");
+                : throw new FormatException(
+                    $"A {type} value cannot be null, because signing libraries encode null in different ways. "
+                        + $"For an optional value, use the array type {type}[], which can be empty."
+                );
         }
 
         return type switch
@@ -135,7 +138,7 @@ internal static class TypedDataJson
         var number = BigInteger.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
         return json.ValueKind == JsonValueKind.String || BigInteger.Abs(number) <= MaxJsonNumber
             ? number
-            : throw new FormatException("An integer above 2^53 − 1 must be a string, because a JSON number may have been rounded.");
+            : throw new FormatException("An integer above 2^53 − 1 must be written as a string, because JSON parsers may round numbers that large.");
     }
 
     private static string GetString(JsonElement json)

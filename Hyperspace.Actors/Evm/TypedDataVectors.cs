@@ -91,7 +91,7 @@ public static class TypedDataVectors
         var (address, signature) = (Hex.Parse(TypedDataJson.GetString(row, "address")), Hex.Parse(TypedDataJson.GetString(row, "signature")));
         return !library.GetAddress(privateKey).AsSpan().SequenceEqual(address) ? "The address does not match the private key."
             : !library.Sign(privateKey, digest).AsSpan().SequenceEqual(signature) ? "Signing with the private key produces a different signature."
-            : !library.IsSignedBy(address, digest, signature) ? "The signature recovers to a different address."
+            : !library.IsSignedBy(address, digest, signature) ? "The address recovered from the signature does not match the expected address."
             : null;
     }
 
@@ -104,7 +104,7 @@ public static class TypedDataVectors
         var (digest, signer) = (Hex.Parse(TypedDataJson.GetString(row, "digest")), Hex.Parse(TypedDataJson.GetString(row, "signer")));
         if (digest.Length != Secp256k1.DigestSize || signer.Length != Secp256k1.AddressSize)
         {
-            throw new FormatException("The digest must be 32 bytes, and the signer 20 bytes.");
+            throw new FormatException("The digest must be 32 bytes, and the signer's address must be 20 bytes.");
         }
 
         // A signature that is not valid hex also counts as rejected.
@@ -118,7 +118,7 @@ public static class TypedDataVectors
     {
         try
         {
-            return $"The data should have been rejected but was hashed to {Hex.Encode(TypedDataJson.Digest(row))}.";
+            return $"The data should have been rejected as invalid, but it was accepted and produced the digest {Hex.Encode(TypedDataJson.Digest(row))}.";
         }
         catch (FormatException)
         {

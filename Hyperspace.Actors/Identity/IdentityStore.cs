@@ -93,8 +93,8 @@ public static partial class IdentityStore
         catch (FormatException e)
         {
             throw new IdentityStoreException(
-                $"The key file {path} is corrupt: {e.Message} Restore it from a backup. Without this key, the peer's identity and funds are lost. "
-                    + $"To start as a new peer, move this file and {BindingFile} out of the data directory.",
+                $"The key file {path} is corrupt. Restore it from a backup. Without this key, the peer's identity and funds are lost. "
+                    + $"To start as a new peer, move this file and {BindingFile} out of the data directory. Details: {e.Message}",
                 e
             );
         }
@@ -114,7 +114,10 @@ public static partial class IdentityStore
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new IdentityStoreException($"The file {path} is corrupt. Delete it, and it will be recreated from the two keys.", e);
+            throw new IdentityStoreException(
+                $"The file {path} is corrupt. Delete it, and it will be recreated from the peer's identity key and wallet key.",
+                e
+            );
         }
 
         return
@@ -123,9 +126,9 @@ public static partial class IdentityStore
             && verified.Address.Span.SequenceEqual(wallet.Address.Span)
             ? binding
             : throw new IdentityStoreException(
-                $"The file {path} is not a valid binding: it does not prove that {KeyFile} and {WalletFile} belong to the same "
+                $"The file {path} is not a valid binding: it does not prove that the keys in {KeyFile} and {WalletFile} belong to the same "
                     + $"peer{(reason.Length > 0 ? $" ({reason})" : "")}. If a key is corrupt, restore it from a backup. "
-                    + $"If you replaced a key intentionally, delete {BindingFile}, and it will be recreated."
+                    + $"If you replaced a key intentionally, delete {BindingFile} so that a new one is created."
             );
     }
 

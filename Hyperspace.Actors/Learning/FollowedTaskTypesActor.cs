@@ -45,7 +45,10 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
 
     protected override object WriteFailedReply =>
         new FollowMessages.Refused(
-            new Refusal(ErrorCodes.JournalFailed, "Failed to persist the followed task type. Check the disk or the database, then try again.")
+            new Refusal(
+                ErrorCodes.JournalFailed,
+                "Failed to persist the list of task types that this peer follows. Check the disk or the database, then try again."
+            )
         );
 
     private void OnAddFollowed(FollowMessages.AddFollowed command)

@@ -53,7 +53,10 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
         });
         Receive<Status.Failure>(failed =>
-            _log.Error(failed.Cause, "Failed to read the unfinished runs. They will be resumed when their task types are next used.")
+            _log.Error(
+                failed.Cause,
+                "Failed to read the runs that have not been fully processed. Processing of each run will resume when its task type is next used."
+            )
         );
     }
 

@@ -30,7 +30,7 @@ internal static class LearningJournal
         var signedAt = DateTimeOffset.FromUnixTimeMilliseconds((long)Envelope.Parser.ParseFrom(stored).WallMs);
         return SignedEnvelope.Open(stored.Memory, signedAt, out var reason)
             ?? throw new InvalidDataException(
-                $"The journal contains an envelope that fails verification ({reason}). Restore the data directory from a backup."
+                $"The journal contains a signed record that fails verification ({reason}). Restore the data directory from a backup."
             );
     }
 }

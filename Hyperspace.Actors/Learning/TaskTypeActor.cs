@@ -24,7 +24,10 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     // The ratio of an envelope's memory use to its size. The envelope's records are also held in memory, indexed by author and by subject.
     private const long EnvelopeMemoryFactor = 4;
 
-    private static readonly Refusal ChildFailed = new(ErrorCodes.JournalFailed, "The task type is restarting after a failure. Try again shortly.");
+    private static readonly Refusal ChildFailed = new(
+        ErrorCodes.JournalFailed,
+        "The actor that manages this task type is restarting after a failure. Try again shortly."
+    );
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
     private readonly string _taskType;

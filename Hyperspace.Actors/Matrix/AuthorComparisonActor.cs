@@ -36,7 +36,7 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
         Receive<Status.Failure>(failed =>
         {
             _comparing = false;
-            _log.Error(failed.Cause, "Unexpected exception while comparing matrix authors.");
+            _log.Error(failed.Cause, "Unexpected exception while comparing the tool outcomes that different peers reported.");
         });
     }
 

@@ -75,7 +75,7 @@ internal sealed class GroupCommit(MatrixStore store, Action schedule, Refusal fa
             var refusal = new Refusal(
                 ErrorCodes.JournalFailed,
                 $"The change was applied locally but not saved to the database. "
-                    + $"The change is lost if this process exits before the database is available again. {e.Message}"
+                    + $"The change will be lost if this process exits before the database is available again. Reason: {e.Message}"
             );
             pending.ForEach(w => w.ReplyTo?.Tell(refusal, ActorRefs.NoSender));
 

@@ -58,7 +58,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         if (resetReason is not null)
         {
             _log.Warning(
-                "The capability matrix is starting empty. Its old database file was renamed because {0}. "
+                "The capability matrix (the tool search data) is starting empty. Its old database file was renamed because {0}. "
                     + "Data that was received by gossip will be restored from neighboring peers.",
                 resetReason
             );
@@ -125,7 +125,11 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     /// completes.
     /// </summary>
     public static Refusal WriteFailedRefusal { get; } =
-        new(ErrorCodes.JournalFailed, "The matrix could not be written, and nothing was changed. Check the data directory's disk, then retry.");
+        new(
+            ErrorCodes.JournalFailed,
+            "The capability matrix (the tool search data) could not be saved, and nothing was changed. "
+                + "Check the disk that holds the data directory, then retry."
+        );
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -161,7 +165,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             }
             catch (SqliteException e)
             {
-                _log.Warning(e, "Failed to write the final matrix changes during shutdown.");
+                _log.Warning(e, "Failed to save the latest changes to the capability matrix (the tool search data) during shutdown.");
             }
         }
 
@@ -184,7 +188,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             Sender.Tell(
                 new Refusal(
                     ErrorCodes.TooLarge,
-                    $"This peer already has outcomes for the maximum of {MatrixModel.MaxCapabilities} capabilities and cannot add another."
+                    $"This peer already tracks outcomes for {MatrixModel.MaxCapabilities} capabilities (tools, skills and agents), which is the "
+                        + $"maximum. No more can be added."
                 )
             );
             return;

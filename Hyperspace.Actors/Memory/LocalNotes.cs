@@ -165,7 +165,7 @@ internal sealed class LocalNotes
     {
         if ((command.Id is null ? 0 : 1) + (command.SessionId is null ? 0 : 1) + (command.All ? 1 : 0) != 1)
         {
-            return MemoryDecision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of id, sessionId or all: true.");
+            return MemoryDecision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of these: id, sessionId, or all: true.");
         }
 
         if (command.Id is not null)
@@ -231,7 +231,7 @@ internal sealed class LocalNotes
             { ExpiresAt: { } expires } when expires <= now => new Refusal(ErrorCodes.InvalidParams, "expiresAt must be in the future."),
             { Replaces: { } old } when NoteId.Parse(old) is not { } id || Find(id.EnvelopeId) is null => new Refusal(
                 ErrorCodes.NotFound,
-                "Invalid value for replaces: expected the id of one of this peer's notes. Call memory.list to list them."
+                "Invalid value for 'replaces': expected the id of one of this peer's notes. Call memory.list to list them."
             ),
             _ => null,
         };

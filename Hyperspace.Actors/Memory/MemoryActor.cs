@@ -106,8 +106,8 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
                 Sender.Tell(
                     new Refusal(
                         ErrorCodes.Conflict,
-                        "This peer has private notes encrypted with a different key, and replacing the key would make them unreadable. "
-                            + "Export and forget those notes first."
+                        "This peer has private notes encrypted with a different key. Importing the new key would make those notes unreadable. "
+                            + "Export and forget them first."
                     )
                 );
                 return;
@@ -236,7 +236,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             return new Refusal(
                 ErrorCodes.JournalFailed,
                 $"The change was applied locally but not saved to the database. "
-                    + $"The change is lost if this process exits before the database is available again. {e.Message}"
+                    + $"The change will be lost if this process exits before the database is available again. Reason: {e.Message}"
             );
         }
 

@@ -172,7 +172,11 @@ public static class MemoryExtensions
         var vnode = records[0].Scope.Vnode;
         if (records.Any(record => record.Scope.Vnode != vnode))
         {
-            return new MemoryPutReply { Code = ErrorCodes.InvalidParams, Message = "All records in one request must belong to the same vnode." };
+            return new MemoryPutReply
+            {
+                Code = ErrorCodes.InvalidParams,
+                Message = "All records in one request must belong to the same vnode (storage partition).",
+            };
         }
 
         var reply = await replicaHost.Ask<object>(new ShardMessages.Put(vnode, records), AskTimeout, cancellationToken).ConfigureAwait(false);

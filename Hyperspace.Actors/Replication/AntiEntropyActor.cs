@@ -138,7 +138,12 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         }
         else
         {
-            _log.Info("Failed to merge {0} records of {1}; they will be requested again: {2}", merged.Records.Count, _set.Name, merged.Failure);
+            _log.Info(
+                "Failed to merge {0} received records into the set {1}; they will be requested again: {2}",
+                merged.Records.Count,
+                _set.Name,
+                merged.Failure
+            );
         }
 
         MergeNext();

@@ -54,7 +54,7 @@ internal sealed class SyncService<TRequest, TReply>(
                 ? request
                 : throw new RpcException(
                     RpcStatus.InvalidArgument,
-                    $"Invalid {typeof(TRequest).Name}: the set name is invalid, or the ids are malformed or too many."
+                    $"Invalid {typeof(TRequest).Name}: the name of the record set is invalid, an id is malformed, or there are too many ids."
                 );
         }
         catch (InvalidProtocolBufferException e)

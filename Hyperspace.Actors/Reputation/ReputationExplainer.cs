@@ -15,7 +15,7 @@ internal static class ReputationExplainer
         List<ReputationReason> reasons = [];
         if (peerId == state.Self)
         {
-            reasons.Add(CreateReason("quarantine", default, "This is the local peer, so its outcomes have full weight."));
+            reasons.Add(CreateReason("quarantine", default, "This is the local peer, so the outcomes that it records are fully trusted."));
             return new ReputationView(peerId, table.GetReputation(peerId), weight, Quarantined: false, reasons);
         }
 
@@ -25,8 +25,8 @@ internal static class ReputationExplainer
                 CreateReason(
                     "replay",
                     replayed,
-                    $"The results that the peer published correctly predicted {replayed.For:0} of {replayed.Count:0} outcomes that were later "
-                        + $"observed locally ({replayed.For / replayed.Count:P0})."
+                    $"The peer's published results were used to predict {replayed.Count:0} outcomes that were later observed locally. "
+                        + $"{replayed.For:0} of the predictions were correct ({replayed.For / replayed.Count:P0})."
                 )
             );
         }
@@ -34,7 +34,11 @@ internal static class ReputationExplainer
         if (record.RecentPredictions is { Count: > 0 } recent && recent.UpperBound(2) < 0.5)
         {
             reasons.Add(
-                CreateReason("replay", recent, $"The peer's recent predictions of local outcomes were wrong in {recent.Against:0} of {recent.Count:0} cases.")
+                CreateReason(
+                    "replay",
+                    recent,
+                    $"Recently, the peer's published results contradicted locally observed outcomes in {recent.Against:0} of {recent.Count:0} cases."
+                )
             );
         }
 
@@ -44,8 +48,8 @@ internal static class ReputationExplainer
                 CreateReason(
                     "consensus",
                     consensus,
-                    $"About {consensus.For:0.#} other peers agree with the peer's reported outcomes, and about {consensus.Against:0.#} disagree. "
-                        + $"Their agreement matters less as more outcomes are observed locally."
+                    $"The outcomes that the peer reported agree with those of about {consensus.For:0.#} others on the network, and disagree with "
+                        + $"those of about {consensus.Against:0.#}. This comparison matters less as more outcomes are observed locally."
                 )
             );
         }
@@ -56,8 +60,8 @@ internal static class ReputationExplainer
                 CreateReason(
                     "calls",
                     calls,
-                    $"About {calls.For:0.#} calls to the peer succeeded and {calls.Against:0.#} failed; {record.PaidCalls} were paid. "
-                        + $"If the local agent rated a call, the rating counts instead of the call's result. Older calls have less weight."
+                    $"About {calls.For:0.#} calls to the peer succeeded and {calls.Against:0.#} failed. In total, {record.PaidCalls} were paid "
+                        + $"calls. If the local agent rated a call, the rating counts instead of the call's result. Older calls have less weight."
                 )
             );
         }
@@ -72,8 +76,9 @@ internal static class ReputationExplainer
                     ratings,
                     otherRaters == 0
                         ? $"The local agent rated the peer."
-                        : $"{(isRatedLocally ? "The local agent and " : "")}{otherRaters} other {(otherRaters == 1 ? "peer" : "peers")} rated the "
-                            + $"peer. Ratings from other peers require a receipt. Each rater counts at most once and is weighted by trust."
+                        : $"{(isRatedLocally ? "The local agent and " : "")}{otherRaters} other {(otherRaters == 1 ? "peer" : "peers")} rated this "
+                            + $"provider. Ratings from other peers count only with a payment receipt. "
+                            + $"Each rater counts at most once and is weighted by how much it is trusted."
                 )
             );
         }
@@ -84,9 +89,9 @@ internal static class ReputationExplainer
                 CreateReason(
                     "caught",
                     record.PredictionsSinceLie,
-                    $"The peer's outcomes were found to be false on "
-                        + $"{caught.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)} UTC. Since then it has made "
-                        + $"{record.PredictionsSinceLie.For:0} correct and {record.PredictionsSinceLie.Against:0} incorrect predictions."
+                    $"On {caught.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)} UTC, the outcomes that the peer reported "
+                        + $"were found to be false. Since then, its reports have predicted {record.PredictionsSinceLie.For:0} local outcomes correctly and "
+                        + $"{record.PredictionsSinceLie.Against:0} incorrectly."
                 )
             );
         }
@@ -98,14 +103,14 @@ internal static class ReputationExplainer
     private static string DescribeWeight(ReputationState state, PeerEvidence record, double earned, double weight) =>
         (earned, weight) switch
         {
-            (> 0, _) => $"The outcomes that the peer shares have a weight of {weight:0.##}.",
-            (_, > 0) => $"No other peer can confirm the peer yet. For now, the outcomes that the peer shares have a provisional weight of {weight:0.##}.",
+            (> 0, _) => $"The outcomes that the peer reports are given a trust weight of {weight:0.##}.",
+            (_, > 0) => $"No other peer can confirm the peer yet, so the outcomes that it reports are given a provisional trust weight of {weight:0.##}.",
             _ when record.LieDetectedAt is not null =>
-                "The outcomes that the peer shares are stored but ignored until the peer has made correct predictions for some time.",
+                "The outcomes that the peer reports are stored but ignored until they have matched locally observed outcomes for some time.",
             _ when TrustRules.HasEvidence(record, state.RequiredConfirmations) =>
-                "The outcomes that the peer shares are ignored, because they match observed outcomes no better than chance.",
-            _ => $"The peer is in quarantine, so the outcomes that it shares are ignored. They will count after they have been compared with "
-                + $"{TrustRules.MinEvidence:0} local outcomes, or after {state.RequiredConfirmations} independent peers agree with them.",
+                "The outcomes that the peer reports are ignored, because they are no more accurate than random guesses.",
+            _ => $"The peer is in quarantine, so the outcomes that it reports are ignored. Its reports will count once they have been compared with "
+                + $"{TrustRules.MinEvidence:0} locally observed outcomes, or once {state.RequiredConfirmations} independent peers confirm them.",
         };
 
     private static ReputationReason CreateReason(string kind, Tally tally, string text) =>

@@ -153,7 +153,8 @@ internal sealed partial class SessionActor
             PersistWithoutReply(evt);
         else
             Log.Error(
-                "Payment exceeds its reservation: the channel reports that {0} cost {1}, but {2} was reserved: {3}",
+                "A payment exceeds the budget that was reserved for it. "
+                    + "The payment channel reports that request {0} cost {1}, but only {2} was reserved: {3}",
                 reservation.ReservationId,
                 payment.Cost,
                 reservation.Amount,
@@ -181,7 +182,7 @@ internal sealed partial class SessionActor
             _time.GetUtcNow() - reservation.At,
             Amount.Zero(reservation.Amount.Currency),
             false,
-            $"{ErrorCodes.Internal} the peer stopped during the call or did not receive its outcome: {outcome}",
+            $"{ErrorCodes.Internal} the peer stopped during the call or did not receive the call's outcome: {outcome}",
             null,
             null
         );

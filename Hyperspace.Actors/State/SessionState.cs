@@ -180,12 +180,12 @@ internal sealed partial record SessionState
                 ? SessionDecision.NoChange
                 : new Refusal(
                     ErrorCodes.Conflict,
-                    $"Reservation '{reserve.ReservationId}' is already open with a different amount, operation or channel. Use another id."
+                    $"Budget reservation '{reserve.ReservationId}' is already open with a different amount, operation or channel. Use another id."
                 );
         }
 
         if (Completed.Contains(reserve.ReservationId))
-            return new Refusal(ErrorCodes.Conflict, $"Reservation '{reserve.ReservationId}' is already completed. Use another id.");
+            return new Refusal(ErrorCodes.Conflict, $"Budget reservation '{reserve.ReservationId}' is already completed. Use another id.");
         if (reserve.IdempotencyKey is { } key && IdempotentOperations.ContainsKey(key))
             return new Refusal(
                 ErrorCodes.Conflict,
@@ -310,7 +310,14 @@ internal sealed partial record SessionState
         {
             Refundable = rest,
             Spent = Spent - refunded.Amount,
-            Trace = Trace.SetItem(index, step with { Cost = step.Cost - refunded.Amount, Error = $"{step.Error} {refunded.Amount} was refunded." }),
+            Trace = Trace.SetItem(
+                index,
+                step with
+                {
+                    Cost = step.Cost - refunded.Amount,
+                    Error = $"{step.Error} The amount of {refunded.Amount} was refunded.",
+                }
+            ),
         };
     }
 

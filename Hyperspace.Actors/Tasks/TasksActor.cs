@@ -64,8 +64,8 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
     private static Refusal NoPlanner { get; } =
         new(
             ErrorCodes.NotFound,
-            "No planner model is configured. Start the peer with --planner openai=URL,model=NAME, provide a plan, or omit the plan to run the task "
-                + "as a single step."
+            "No planner model is configured. Either start the peer with --planner openai=URL,model=NAME or provide your own plan. "
+                + "To run the task as a single step, omit the plan."
         );
 
     public ITimerScheduler Timers { get; set; } = null!;

@@ -102,7 +102,8 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             Sender.Tell(
                 new Refusal(
                     ErrorCodes.InvalidParams,
-                    "'stateless' applies only to stdio:// servers, where it lets several processes each run their own instance. Omit it for an HTTP server."
+                    "The 'stateless' option applies only to stdio:// servers. "
+                        + "It lets each of this peer's processes run its own instance of the server. Omit the option for an HTTP server."
                 )
             );
             return;
@@ -165,7 +166,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             replyTo.Tell(
                 new McpServerRegistered(
                     [],
-                    [.. tools.Where(t => t.UnusableReason is not null).Select(t => $"The bridge cannot run '{t.Name}': {t.UnusableReason}.")]
+                    [.. tools.Where(t => t.UnusableReason is not null).Select(t => $"This peer cannot run the MCP tool '{t.Name}': {t.UnusableReason}.")]
                 )
                 {
                     Available = [.. tools.Where(t => t.UnusableReason is null).Select(t => t.Name)],

@@ -113,7 +113,7 @@ internal sealed class ToolRegistryActor : JournaledActor
         Sender.Tell(
             new Refusal(
                 ErrorCodes.OperationDenied,
-                "A light peer cannot offer tools, because other peers cannot discover or call them. Start the peer with --profile full."
+                "A peer with the light profile cannot offer tools, because it does not announce tools or serve calls. Start the peer with --profile full."
             )
         );
     }

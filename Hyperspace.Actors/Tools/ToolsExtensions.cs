@@ -92,7 +92,7 @@ public static class ToolsExtensions
         }
         catch (IOException e)
         {
-            log.Warning("{0} Until this is fixed, all tools run in this process.", e.Message);
+            log.Warning("All tools will run in this process until the following problem is fixed: {0}", e.Message);
             return null;
         }
     }

@@ -64,7 +64,9 @@ internal sealed class BoundedRequestQueue(IActorRef self, ILoggingAdapter log, i
         foreach (var request in _running.Concat(_waiting))
         {
             request.Cancellation.Cancel();
-            request.ReplyTo.Tell(new Refusal(ErrorCodes.Internal, "This component of the peer stopped before the request completed. Retry the request."));
+            request.ReplyTo.Tell(
+                new Refusal(ErrorCodes.Internal, "The peer component that was handling the request stopped before the request completed. Retry the request.")
+            );
         }
     }
 

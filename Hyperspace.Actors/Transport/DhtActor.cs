@@ -36,7 +36,7 @@ internal sealed class DhtActor : HandlerActor
         Receive<DhtCommands.FindProviders>(m =>
             Query(
                 m.Multihash.Length == MultihashLength && m.Limit is > 0 and <= MaxProviders,
-                $"Invalid provider query: expected a {MultihashLength}-byte SHA-256 multihash as the key and a limit of 1 to {MaxProviders}.",
+                $"Invalid provider query: the key must be a {MultihashLength}-byte SHA-256 multihash, and the limit must be from 1 to {MaxProviders}.",
                 stop => FindProvidersAsync(m, stop)
             )
         );

@@ -71,7 +71,7 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
         }
         else
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "This component of the peer is restarting. Retry shortly."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "The peer component that handles this request is restarting. Retry shortly."));
         }
     }
 

@@ -57,7 +57,7 @@ internal sealed partial class PeersFile(string dataDirectory, ILoggerFactory log
     [LoggerMessage(
         EventId = 2103,
         Level = LogLevel.Warning,
-        Message = "The known peers file could not be {Done} ({Path}): {Error}. The peer keeps running, but needs --bootstrap at the next start."
+        Message = "The file of known peers could not be {Done} ({Path}). This peer keeps running, but needs --bootstrap at the next start. Reason: {Error}"
     )]
     private partial void LogFailed(string done, string path, string error);
 }

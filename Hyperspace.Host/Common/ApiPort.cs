@@ -48,7 +48,7 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
         catch (CommandException e)
         {
             _isPortInUse = true;
-            warn($"The API is unavailable on this process while it is a follower. {e.Message}");
+            warn($"This process will not serve the API while it is a follower in the cluster. {e.Message}");
         }
     }
 

@@ -66,7 +66,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
         if (ValidateEndpoint(GetAkkaEndpoint(listen)) is { } problem)
         {
-            warn($"{problem} Until this is fixed, this process does all the work.");
+            warn($"{problem} Until this is fixed, this process does all the work and shares none of it with follower processes.");
             return null;
         }
 
@@ -103,8 +103,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
         catch (SocketException e)
         {
-            return $"Cannot listen for cluster processes on {endpoint.Host}:{endpoint.Port}: {e.Message}. Pass another address with --cluster-listen. "
-                + $"Both its port and the next port must be free.";
+            return $"Cannot listen for cluster processes on {endpoint.Host}:{endpoint.Port} ({e.Message}). Pass another address with --cluster-listen. "
+                + $"The port that you specify and the port after it must both be free.";
         }
     }
 
@@ -128,7 +128,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
             var problem = ValidateGateway(gateway) ?? await TryServeAsync(gateway);
             if (problem is not null && problem != lastProblem && _status.LeaderGateway == gateway)
             {
-                warn($"This follower remains available for failover but does not share the leader's work. {problem}");
+                warn($"This follower process can still replace the leader in a failover, but does not share the leader's work. {problem}");
             }
 
             (previousGateway, lastProblem) = (gateway, problem);
@@ -153,10 +153,10 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
     private string? ValidateGateway(GatewayEntry gateway) =>
         gateway.BuildDigest != ClusterMemberExtensions.BuildDigest
-            ? "This process runs a different build than the leader. It will join the cluster when both run the same build."
+            ? "This process runs a different build than the leader. This process will join the cluster once both run the same build."
         : gateway.SettingsDigest != ClusterMemberExtensions.GetSettingsDigest(options)
-            ? "This process and the leader differ in --chains, --max-credit, --profile or the refund policy for failed calls. "
-                + "Use the same settings for all processes."
+            ? "This process and the leader differ in at least one of these settings: --chains, --max-credit, --profile or the refund policy for "
+                + "failed calls. Use the same settings for all processes."
         : IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!)
             ? "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen."
         : ValidateEndpoint(GetAkkaEndpoint(options.Database.Listen));

@@ -69,6 +69,10 @@ internal sealed partial class FailoverFileSaver : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(EventId = 4006, Level = LogLevel.Warning, Message = "Failed to copy the peer's files to the database for failover: {Reason}")]
+    [LoggerMessage(
+        EventId = 4006,
+        Level = LogLevel.Warning,
+        Message = "Failed to copy the peer's files to the database, where other processes need them for failover: {Reason}"
+    )]
     private partial void LogFailed(string reason);
 }

@@ -63,7 +63,10 @@ internal sealed class JitWarmUp(ProcessStatus? status) : IAsyncDisposable
             // The real peer works without a warm-up, and a canceled warm-up can fail with many exception types.
             if (!_stop.IsCancellationRequested)
             {
-                await Console.Error.WriteLineAsync($"Warm-up failed, so failover to this process will take a few seconds longer: {e.Message}");
+                await Console.Error.WriteLineAsync(
+                    $"This process failed to warm up its code, so it will need a few seconds longer to replace the leader in a failover. "
+                        + $"Reason: {e.Message}"
+                );
             }
         }
 

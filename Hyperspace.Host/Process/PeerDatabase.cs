@@ -39,8 +39,9 @@ internal sealed class PeerDatabase : IAsyncDisposable
                 ? null
                 : throw new CommandException(
                     $"This peer's journals are stored in {await File.ReadAllTextAsync(markerFile, cancellationToken)}, but no database is "
-                        + $"configured. Pass the database with --database or HYPERSPACE_DATABASE, and add --cluster if the peer belongs to a cluster. "
-                        + $"To start without the peer's money and sessions, delete {markerFile}. Do that only if the peer is not running anywhere else."
+                        + $"configured. Pass the database with --database or HYPERSPACE_DATABASE, and add --cluster if the peer belongs to a cluster. To "
+                        + $"start without the payment records and sessions in that database, delete {markerFile}. "
+                        + $"Do that only if the peer is not running anywhere else."
                 );
         }
 

@@ -108,7 +108,7 @@ internal sealed class RestoreDirectory : IDisposable
         {
             throw new CommandException(
                 $"{_directory} is not empty and will not be overwritten. Specify another directory with --data. "
-                    + $"Alternatively, stop the peer that uses this directory, then move the directory away."
+                    + $"Alternatively, stop the peer that uses this directory, then move or rename the directory."
             );
         }
     }

@@ -145,7 +145,8 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         if (data.Length > _options.Parameters.MaxMessageSize)
         {
             throw new ArgumentException(
-                $"The message is {data.Length} bytes; the maximum is {_options.Parameters.MaxMessageSize}. Publish a digest and serve the content over RPC.",
+                $"The message is {data.Length} bytes; the maximum is {_options.Parameters.MaxMessageSize}. "
+                    + $"Publish a hash of the content instead, and let peers fetch the content over RPC.",
                 nameof(data)
             );
         }
@@ -178,7 +179,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
             }
             catch (TimeoutException)
             {
-                _options.Logger?.LogDebug("Outbound queues are congested for all peers of topic {Topic}.", topic);
+                _options.Logger?.LogDebug("The outbound message queues to all peers subscribed to topic {Topic} are congested.", topic);
             }
         }
 

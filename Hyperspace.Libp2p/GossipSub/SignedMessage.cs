@@ -114,7 +114,8 @@ internal sealed class SignedMessage
     }
 
     /// <summary>The author's peer id. Available once <see cref="Authenticity"/> is <see cref="Authenticity.Valid"/>.</summary>
-    public PeerId Author => (_author ?? throw new InvalidOperationException("The author is not available until the signature is verified.")).Peer;
+    public PeerId Author =>
+        (_author ?? throw new InvalidOperationException("The message's author cannot be read until the message's signature is verified.")).Peer;
 
     /// <summary>
     /// Creates and signs a message. <paramref name="author"/> must match <paramref name="keys"/>. The key field is omitted because an Ed25519 peer id embeds

@@ -119,7 +119,11 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
 
         return Records.Put(key.Span, value.Span, source, now)
             ? (value, null)
-            : (default, "The record store is full. The keys of the stored records are closer to this peer's id than the new key, so no record was evicted.");
+            : (
+                default,
+                "The record store is full, and no record was evicted. "
+                    + "The store prefers keys that are close to this peer's id, and all stored keys are closer than the new key."
+            );
     }
 
     /// <summary>

@@ -162,7 +162,8 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         if (!stored.Span.SequenceEqual(value.Span))
         {
             throw new ArgumentException(
-                "This key already has a value that the validator prefers to the new one. Get the stored value, then put a value that supersedes it.",
+                "This key already has a value, and the namespace's validator ranks that value above the new one. "
+                    + "Get the stored value, then put a value that ranks higher.",
                 nameof(value)
             );
         }

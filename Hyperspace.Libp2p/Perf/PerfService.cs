@@ -101,7 +101,7 @@ public sealed class PerfService
             for (var read = 0; read < sizeof(ulong); )
             {
                 var count = await stream.ReadAsync(buffer.AsMemory(read, sizeof(ulong) - read), idle.Token).ConfigureAwait(false);
-                read += count > 0 ? count : throw new PerfException("The perf stream ended before the download size was received.");
+                read += count > 0 ? count : throw new PerfException("The perf stream ended before the client specified how many bytes to download.");
             }
 
             var requested = BinaryPrimitives.ReadUInt64BigEndian(buffer);

@@ -48,7 +48,7 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
         if (response.Reservation is not { HasExpire: true } reservation || !UnixSeconds.TryRead(reservation.Expire, out var expires) || expires <= now)
         {
             throw new RelayProtocolException(
-                $"The reservation from relay {relay} has no valid expiry time or has already expired. Check that both clocks are correct."
+                $"The reservation from relay {relay} has no valid expiry time or has already expired. Check the clocks of this machine and the relay."
             );
         }
 

@@ -227,7 +227,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
             {
                 if (ended.Exception?.InnerException is { } e and not OperationCanceledException)
                 {
-                    logger.LogWarning(e, "RPC handler for {Method} failed after its call was abandoned.", call.Method);
+                    logger.LogWarning(e, "RPC handler for {Method} failed after the server had stopped waiting for its result.", call.Method);
                 }
 
                 await frames.DisposeAsync().ConfigureAwait(false);

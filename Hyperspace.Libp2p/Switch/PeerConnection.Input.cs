@@ -23,7 +23,7 @@ internal sealed partial class PeerConnection : IYamuxHost
                     PublishTouched();
                     if (_controlBufferOverflowed)
                     {
-                        throw new YamuxException("The remote peer keeps sending frames that require a response, but it does not read the responses.");
+                        throw new YamuxException("The remote peer keeps sending frames that require a response, but is not reading the responses.");
                     }
                 }
             }

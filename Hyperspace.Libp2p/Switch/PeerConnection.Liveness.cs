@@ -39,7 +39,7 @@ internal sealed partial class PeerConnection
 
     /// <summary>Aborts a dead connection without sending GoAway.</summary>
     public void AbortAsDead() =>
-        Abort(new IOException("The connection is dead: the peer no longer responds on it, although it responds on another connection."));
+        Abort(new IOException("The connection is dead: the remote peer has stopped responding on this connection but still responds on another one."));
 
     // The methods below are called under the lock.
 

@@ -33,7 +33,8 @@ internal sealed class ProtocolHandlers(TimeSpan negotiationTimeout, TimeProvider
             stream.Protocol = await stream
                 .NegotiateAsync(new MultistreamListener(p => IsServed(p, stream.Connection.Limited)), negotiationTimeout, time, closed)
                 .ConfigureAwait(false);
-            var registration = _handlers.GetValueOrDefault(stream.Protocol) ?? throw new IOException("The protocol handler was removed during negotiation.");
+            var registration = _handlers.GetValueOrDefault(stream.Protocol)
+                ?? throw new IOException("The handler for the stream's protocol was unregistered while the protocol was being negotiated.");
             var key = (stream.RemotePeer, stream.Protocol);
             var open = _open.AddOrUpdate(key, 1, static (_, count) => count + 1);
             try

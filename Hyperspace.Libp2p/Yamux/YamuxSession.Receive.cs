@@ -93,7 +93,7 @@ internal sealed partial class YamuxSession
                 _pingInFlight = null;
                 break;
             default:
-                throw new YamuxException("Invalid Yamux ping: expected a request or a response to the pending ping.");
+                throw new YamuxException("Invalid Yamux ping frame: it is neither a new ping nor a response to the pending ping.");
         }
     }
 
@@ -152,7 +152,7 @@ internal sealed partial class YamuxSession
     {
         if ((id & 1) == (dialer ? 1u : 0u))
         {
-            throw new YamuxException($"The remote peer opened stream {id}, but that id is reserved for locally opened streams.");
+            throw new YamuxException($"The remote peer opened stream {id}, but that id is reserved for streams that the local peer opens.");
         }
 
         if (_streams.ContainsKey(id))

@@ -52,7 +52,7 @@ internal static class JournalMigration
         {
             throw new DatabaseException(
                 $"The database {url} is empty. This peer's data, including its funds, is still in {location}. "
-                    + $"Start the peer there first to migrate the data. If those files are lost, recreate the database."
+                    + $"To migrate the data, first start the peer from that location. If the data at that location is lost, recreate the database."
             );
         }
     }
@@ -86,7 +86,7 @@ internal static class JournalMigration
                 if (await IsMigratedAsync(connection, file, journal, cancellationToken).ConfigureAwait(false) is not { } isMigrated)
                 {
                     throw new DatabaseException(
-                        $"{Path.Combine(dataDirectory, name)} and {url} contain different histories of this peer. "
+                        $"The file {Path.Combine(dataDirectory, name)} and the database {url} contain different histories of this peer's events. "
                             + $"To use the file, start without --database. To use the database, move {name} out of the data directory."
                     );
                 }

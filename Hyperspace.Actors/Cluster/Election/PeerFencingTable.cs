@@ -27,7 +27,7 @@ internal static class PeerFencingTable
         if (!IdentityStore.Exists(dataDirectory) && await GetOwnerAsync(connection, cancellationToken).ConfigureAwait(false) is { PeerId: var existingPeerId })
         {
             throw new DatabaseException(
-                $"{url} belongs to peer {existingPeerId}, but its keys are not in {dataDirectory}. "
+                $"The database {url} belongs to peer {existingPeerId}, but that peer's keys are not in {dataDirectory}. "
                     + $"Run 'hyperspace cluster export FILE' on a machine that runs the peer, then 'hyperspace cluster import FILE' on this machine."
             );
         }

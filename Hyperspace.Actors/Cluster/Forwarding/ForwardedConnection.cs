@@ -29,7 +29,7 @@ internal static class ForwardedConnection
         {
             if (tls.NegotiatedApplicationProtocol != Protocol)
             {
-                throw new IOException("The leader runs an older version that does not support API forwarding.");
+                throw new IOException("The cluster's leader process runs an older version, which does not accept forwarded API connections.");
             }
 
             await tls.ReadExactlyAsync(new byte[ReadyMarker.Length], cancellationToken).ConfigureAwait(false);

@@ -96,7 +96,7 @@ internal sealed class ClusterListener : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException)
         {
-            _log.Debug("Rejected a connection from {0}, which did not authenticate as a process of this peer: {1}", from, e.Message);
+            _log.Debug("Rejected a connection from {0}, because the remote side did not prove that it is one of this peer's processes: {1}", from, e.Message);
             return;
         }
         finally

@@ -155,7 +155,7 @@ internal sealed class RefusingSerializer : AkkaSerializer
 
     public override byte[] ToBinary(object obj) =>
         throw new SerializationException(
-            $"No serializer is registered for {obj.GetType()}. Move the type to Hyperspace.Contracts or map it in a journal format."
+            $"No serializer is registered for {obj.GetType()}. Move the type to Hyperspace.Contracts, or add a mapping for it to a JournalFormat."
         );
 
     public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException("Deserialization of polymorphic JSON is disabled.");

@@ -92,7 +92,10 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     protected override bool RetainsEvents => false;
 
     protected override object WriteFailedReply =>
-        new Refusal(ErrorCodes.JournalFailed, "Failed to persist the context. Check the disk or the database, then try again.");
+        new Refusal(
+            ErrorCodes.JournalFailed,
+            "Failed to persist the learning context (the lessons and examples selected for a run). Check the disk or the database, then try again."
+        );
 
     /// <summary>Stops the actor after all pending requests are answered and the count of new example runs is persisted.</summary>
     private void OnStop()

@@ -54,12 +54,12 @@ internal sealed record ContextState
         : ClosedContextIds.Contains(contextId)
             ? new Refusal(
                 ErrorCodes.InvalidParams,
-                "Each context can be used for only one run, and this one has already been credited with an outcome. "
+                "This contextId has already been credited with an outcome, and each contextId can be used for only one run. "
                     + "Call learning.context to get a new context, or record the run without contextId."
             )
         : new Refusal(
             ErrorCodes.InvalidParams,
-            $"No open context with this id exists in task type {TaskType}. "
+            $"The contextId is not valid for task type {TaskType}: no context with this id is waiting for a run. "
                 + $"Pass the contextId that learning.context returned for this task type, or record the run without contextId."
         );
 

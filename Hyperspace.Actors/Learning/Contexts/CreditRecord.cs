@@ -50,7 +50,7 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         refusal = null;
         if (envelope.Bytes.Length > MaxEnvelopeBytes)
         {
-            refusal = new Refusal(ErrorCodes.TooLarge, $"The exemplar credits exceed the maximum of {MaxEnvelopeBytes} bytes.");
+            refusal = new Refusal(ErrorCodes.TooLarge, $"The exemplar credits (usage counts of example runs) exceed the maximum of {MaxEnvelopeBytes} bytes.");
             return null;
         }
 
@@ -70,15 +70,15 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         {
             refusal = new Refusal(
                 ErrorCodes.BadEnvelope,
-                "The envelope does not contain exemplar credits (usage counts of example runs) for the task type of this gossip topic."
+                "The gossip message has the wrong type or task type: expected exemplar credits (usage counts of example runs) for the topic's task type."
             );
         }
         else if (credits.Credits.Count is 0 or > MaxPerEnvelope || !credits.Credits.All(IsValidCredit))
         {
             refusal = new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid exemplar credits: expected 1 to {MaxPerEnvelope} entries. "
-                    + $"Each entry needs a 32-byte run id and a retrieval count of 1 to {MaxCount}. Its success count must not exceed its retrieval count."
+                $"Invalid exemplar credits (usage counts of example runs): expected 1 to {MaxPerEnvelope} entries. Each entry needs a 32-byte run id "
+                    + $"and a retrieval count of 1 to {MaxCount}. An entry's success count must not exceed its retrieval count."
             );
         }
 

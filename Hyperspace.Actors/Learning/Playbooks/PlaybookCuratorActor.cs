@@ -75,7 +75,10 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
     protected override bool RetainsEvents => false;
 
     protected override object WriteFailedReply =>
-        new Refusal(ErrorCodes.JournalFailed, "Failed to persist the reflection, so it was not published. Check the disk or the database, then try again.");
+        new Refusal(
+            ErrorCodes.JournalFailed,
+            "Failed to persist the lessons learned from the run, so they were not published. Check the disk or the database, then try again."
+        );
 
     private void OnIngest(TaskTypeMessages.Ingest message)
     {

@@ -17,7 +17,7 @@ internal sealed record PlaybookRecords(IReadOnlyList<InsightRecord> Insights, IR
     {
         if (envelope.Bytes.Length > PlaybookRules.MaxEnvelopeBytes)
         {
-            refusal = new Refusal(ErrorCodes.TooLarge, $"The playbook delta exceeds the maximum of {PlaybookRules.MaxEnvelopeBytes} bytes.");
+            refusal = new Refusal(ErrorCodes.TooLarge, $"The playbook update exceeds the maximum of {PlaybookRules.MaxEnvelopeBytes} bytes.");
             return null;
         }
 
@@ -34,8 +34,9 @@ internal sealed record PlaybookRecords(IReadOnlyList<InsightRecord> Insights, IR
 
         refusal =
             envelope.Type != EnvelopeTypes.PlaybookDelta
-                ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a playbook delta.")
-            : delta.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The playbook delta's task type does not match the topic.")
+                ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a playbook update.")
+            : delta.TaskType != taskType
+                ? new Refusal(ErrorCodes.BadEnvelope, "The playbook update is for a different task type than the gossip topic that it was sent on.")
             : PlaybookRules.Validate(delta);
         var author = envelope.Author.ToString();
         return refusal is not null

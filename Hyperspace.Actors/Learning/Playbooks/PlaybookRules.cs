@@ -109,20 +109,21 @@ public static partial class PlaybookRules
         return delta.Bullets.Count + delta.Tombstones.Count == 0 || Math.Max(delta.Bullets.Count, delta.Tombstones.Count) > MaxBulletsPerDelta
                 ? new Refusal(
                     ErrorCodes.TooLarge,
-                    $"The delta has {delta.Bullets.Count} bullets and {delta.Tombstones.Count} tombstones. "
-                        + $"A delta must be non-empty and have at most {MaxBulletsPerDelta} of each."
+                    $"The playbook update has {delta.Bullets.Count} bullets (lessons) and {delta.Tombstones.Count} tombstones (deletions). "
+                        + $"An update must be non-empty and have at most {MaxBulletsPerDelta} of each."
                 )
             : !delta.Bullets.All(IsValidBullet)
                 ? new Refusal(
                     ErrorCodes.InvalidParams,
-                    "Invalid bullet in the playbook delta. The section name may contain only a-z and '-', and the text must be a single line of "
-                        + "visible characters. The counters must be within the limit, and the sources must be trajectory ids."
+                    "Invalid bullet (lesson) in the playbook update. The section name may contain only a-z and '-', and the text must be a single "
+                        + "line of visible characters. The helpful, harmful and neutral counts must not exceed their maximum. "
+                        + "Each source must be a trajectory id."
                 )
             : !delta.Tombstones.All(IsValidTombstone)
                 ? new Refusal(
                     ErrorCodes.InvalidParams,
-                    $"Invalid tombstone (the record of a deleted playbook bullet): expected a bullet id and valid counters. "
-                        + $"The counters must be sorted by author and cover at most {MaxAuthorsSeen} authors."
+                    $"Invalid tombstone (the record of a deleted playbook lesson): expected the lesson's id and valid feedback counts per author. "
+                        + $"The counts must be sorted by author, with at most {MaxAuthorsSeen} authors."
                 )
             : null;
     }

@@ -333,7 +333,8 @@ internal sealed class ExperienceStore : IExperienceStore
     private static SignedEnvelope ReadEnvelope(SqliteDataReader row) =>
         SignedEnvelope.OpenStored((byte[])row.GetValue(1), Convert.ToHexStringLower((byte[])row.GetValue(0)))
         ?? throw new InvalidDataException(
-            $"{ExperienceFile.FileName} is corrupt: a stored envelope does not match its id. Restore the data directory from a backup."
+            $"{ExperienceFile.FileName} is corrupt: the content of a stored record does not match the record's id. "
+                + $"Restore the data directory from a backup."
         );
 
     private Task<RunWriteResult> EnqueueAsync(int bytes, Func<ExperienceWriter, bool> write)

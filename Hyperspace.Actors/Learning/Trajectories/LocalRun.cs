@@ -52,7 +52,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
         {
             refusal = new Refusal(
                 ErrorCodes.InvalidParams,
-                "'repairs' must be the id of a stored run that failed on the same input. Record the run without 'repairs'."
+                "The 'repairs' parameter must be the id of a stored run that failed on the same input. Record the run without 'repairs'."
             );
             return null;
         }

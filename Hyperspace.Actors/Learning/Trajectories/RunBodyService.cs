@@ -65,7 +65,7 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, IEx
         {
             if (Interlocked.Increment(ref _activeRequests) > MaxConcurrentRequests)
             {
-                throw new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent requests for run bodies. Try again later.");
+                throw new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent requests for the full content of runs. Try again later.");
             }
 
             if (await store.GetBodyAsync(hash).WaitAsync(cancellationToken).ConfigureAwait(false) is { } body)
@@ -104,7 +104,13 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, IEx
             && full.BodyHash.IsEmpty;
         return TrajectoryRules.Validate(full) is { } refusal ? (null, refusal)
             : matchesRecord ? (full, null)
-            : (null, new Refusal(ErrorCodes.BadEnvelope, "The full run does not match its author's signed record. Use the truncated record instead."));
+            : (
+                null,
+                new Refusal(
+                    ErrorCodes.BadEnvelope,
+                    "The full version of the run does not match the truncated version that its author signed. Use the truncated version instead."
+                )
+            );
     }
 
     private async Task<(Trajectory? Whole, Refusal? Refusal)> FetchAsync(PeerId author, Trajectory record, CancellationToken cancellationToken)
@@ -142,8 +148,8 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, IEx
             null,
             new Refusal(
                 ErrorCodes.PeerUnreachable,
-                "The full run is not available from its author or from neighboring peers. "
-                    + "Request it without 'full', or try again when more peers are connected."
+                "The full version of the run is not available from its author or from neighboring peers. "
+                    + "Request the run without 'full' to get the truncated version, or try again when more peers are connected."
             )
         );
     }

@@ -180,7 +180,7 @@ internal sealed class StoredTrajectory
 
         refusal =
             envelope.Type != EnvelopeTypes.Trajectory ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a trajectory.")
-            : run.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The trajectory's task type does not match the topic.")
+            : run.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The run is for a different task type than the gossip topic that it was sent on.")
             : TrajectoryRules.Validate(run);
         return refusal is null ? new StoredTrajectory(envelope, run) : null;
     }

@@ -53,7 +53,11 @@ internal sealed partial class TrajectoryActor
         });
         Receive<Reloaded>(reloaded => Rerank(ReadRuns(reloaded.Envelopes)));
         Receive<ReloadFailed>(failed =>
-            _log.Warning(failed.Cause, "Failed to reload the runs of task type {0} after a trust change. The next trust change will retry.", _taskType)
+            _log.Warning(
+                failed.Cause,
+                "Failed to reload the runs of task type {0} after the trust in their authors changed. The reload will be retried on the next change.",
+                _taskType
+            )
         );
     }
 

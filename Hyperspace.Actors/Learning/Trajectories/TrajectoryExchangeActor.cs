@@ -160,7 +160,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
             replyTo.Tell(
                 new Refusal(
                     ErrorCodes.RateLimited,
-                    "This peer has not loaded the task type yet, and too many of its records are already queued. Send the remaining records later."
+                    "This peer has not loaded the task type yet, and too many records of that type are already queued. Send the remaining records later."
                 )
             );
         }

@@ -70,7 +70,7 @@ public static class TrajectoryRules
         if (run.BodyHash.Length is not (0 or 32) || (run.BodyHash.Length == 0) != (run.BodyBytes == 0) || run.BodyBytes > MaxEnvelopeBytes)
         {
             return Invalid(
-                $"Invalid reference to the full run: a truncated run must include the full run's 32-byte SHA-256 hash and its size. "
+                $"Invalid hash or size: a truncated run must include the 32-byte SHA-256 hash and the size of the full run. "
                     + $"The size must be at most {MaxEnvelopeBytes} bytes."
             );
         }

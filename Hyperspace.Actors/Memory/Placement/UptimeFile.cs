@@ -36,8 +36,8 @@ internal sealed class UptimeFile(string dataDirectory)
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException or ArgumentException)
         {
             throw new InvalidDataException(
-                $"{Path} is corrupt. It records the uptime of the peers that host replicas. "
-                    + $"Without it, each of those peers must be observed for one day before it qualifies again.",
+                $"{Path} is corrupt. This file records the uptime of the peers that host replicas of notes. "
+                    + $"Without the file, each of those peers must be observed for one day before it qualifies to host replicas again.",
                 e
             );
         }

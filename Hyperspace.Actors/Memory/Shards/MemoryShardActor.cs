@@ -59,7 +59,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
             NotifyContentChanged(freedBytes);
         });
         Receive<ExpiryDue>(_ => Expire());
-        Receive<WriteFailed>(failed => throw new IOException($"Failed to write vnode {_vnode}; reloading it.", failed.Cause));
+        Receive<WriteFailed>(failed => throw new IOException($"Failed to write storage partition {_vnode}; reloading it.", failed.Cause));
     }
 
     private VnodeContent Content => new(_records.Count, _records.Fingerprint);
@@ -128,11 +128,11 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
                 if (e is DatabaseException)
                 {
                     // The local file and the in-memory state both have the change, so reloading would not help.
-                    return new Refusal(ErrorCodes.JournalFailed, "The replica peer could not write to its database.");
+                    return new Refusal(ErrorCodes.JournalFailed, "The peer that hosts the replica could not write to its database.");
                 }
 
                 _writeFailures.Tell(new WriteFailed(e));
-                return new Refusal(ErrorCodes.JournalFailed, "The replica peer could not write to its disk.");
+                return new Refusal(ErrorCodes.JournalFailed, "The peer that hosts the replica could not write to its disk.");
             });
 
     // Replicas never decrypt private notes, even this peer's own, which are searched in its local notes instead.

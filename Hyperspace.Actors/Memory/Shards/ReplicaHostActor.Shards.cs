@@ -74,7 +74,7 @@ internal sealed partial class ReplicaHostActor
                 new Refusal(
                     ErrorCodes.NotFound,
                     "This peer does not host the vnode (partition) that these records belong to. "
-                        + "Send the records to one of the peers in the vnode's preference list."
+                        + "Send the records to one of the peers that host that partition."
                 )
             );
             return;

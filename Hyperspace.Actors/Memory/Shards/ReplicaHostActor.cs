@@ -239,7 +239,10 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
         {
-            _log.Warning("Failed to load the uptimes of replica peers; observation restarts from scratch: {0}", e.Message);
+            _log.Warning(
+                "Failed to load the recorded uptimes of the peers that host replicas, so their uptimes will be measured again from zero: {0}",
+                e.Message
+            );
         }
 
         _lastSaved = _services.Time.GetUtcNow();
@@ -255,7 +258,7 @@ internal sealed partial class ReplicaHostActor : HandlerActor, IWithTimers
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _log.Warning("Failed to save the uptimes of replica peers; retrying in {0}: {1}", SaveInterval, e.Message);
+            _log.Warning("Failed to save the uptimes of the peers that host replicas; retrying in {0}: {1}", SaveInterval, e.Message);
         }
     }
 

@@ -47,14 +47,14 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
                     Self,
                     Sender,
                     success: reply => reply.ToMessage(),
-                    failure: e => new Refusal(ErrorCodes.Timeout, $"This peer could not load its payment channels: {e.Message} Try again.")
+                    failure: e => new Refusal(ErrorCodes.Timeout, $"This peer could not load its payment channels. Try again. Reason: {e.Message}")
                 )
         );
         Command<Checked>(OnChecked);
         Command<TransferCommands.Get>(get =>
             Sender.Tell(
                 (object?)_state.Transfers.GetValueOrDefault(get.ChannelId)?.ToView()
-                    ?? new Refusal(ErrorCodes.NotFound, "No transfer to another chain was found for this channel.")
+                    ?? new Refusal(ErrorCodes.NotFound, "No transfer of this payment channel to another chain was found.")
             )
         );
         Command<Continue>(OnContinue);

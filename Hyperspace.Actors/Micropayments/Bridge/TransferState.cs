@@ -51,7 +51,10 @@ internal sealed record TransferState
                 null,
                 new Refusal(ErrorCodes.ChannelNotFound, "This peer has no outgoing channel with that ID. Call micropayments.channel.list to list its channels.")
             ),
-            { OnChain: false } => (null, new Refusal(ErrorCodes.ChannelRefused, "The channel is a credit channel and has no on-chain deposit to transfer.")),
+            { OnChain: false } => (
+                null,
+                new Refusal(ErrorCodes.ChannelRefused, "This payment channel runs on credit, so it has no on-chain deposit to transfer.")
+            ),
             { Opening: true } or { Phase: not ChannelPhase.Open } => (
                 null,
                 new Refusal(ErrorCodes.ChannelRefused, "Only an open channel can be transferred. This channel is opening, closing or closed.")
@@ -106,8 +109,9 @@ internal sealed record TransferState
                         new TransferEvents.Opened(id, open.ChannelId.Value),
                     var other => new TransferEvents.Failed(
                         id,
-                        $"Another channel to this payee, {other.ChannelId}, was opened during the transfer. {transfer.Moved} was refunded on chain "
-                            + $"{transfer.Begun.FromChainId}. Close that channel, and open a new one on chain {transfer.Begun.ToChainId}."
+                        $"Another channel to this payee, {other.ChannelId}, was opened during the transfer. The old channel's remaining deposit of "
+                            + $"{transfer.Moved} was refunded on chain {transfer.Begun.FromChainId}. "
+                            + $"Close the other channel, and open a new one on chain {transfer.Begun.ToChainId}."
                     ),
                 };
             default:
@@ -139,8 +143,8 @@ internal sealed record TransferState
             ),
             _ => new TransferEvents.Failed(
                 transfer.Begun.ChannelId,
-                $"The new channel could not be opened: {refusal.Message} The remaining deposit of {transfer.Moved} was refunded to this peer's "
-                    + $"wallet on chain {transfer.Begun.FromChainId}."
+                $"The new channel could not be opened. The old channel's remaining deposit of {transfer.Moved} was refunded to this peer's wallet on "
+                    + $"chain {transfer.Begun.FromChainId}. Reason for the failure: {refusal.Message}"
             ),
         };
 
@@ -151,7 +155,7 @@ internal sealed record TransferState
             TransferEvents.Closed e => With(e.ChannelId, t => t with { Step = TransferStep.Opening, MovedMicro = e.RefundedMicro, Error = null }),
             TransferEvents.Opened e => With(e.ChannelId, t => t with { Step = TransferStep.Done, NewChannelId = e.NewChannelId, Error = null }),
             TransferEvents.Failed e => With(e.ChannelId, t => t with { Step = TransferStep.Failed, Error = e.Reason }),
-            _ => throw new InvalidOperationException($"Unexpected event {evt.GetType()} for a transfer."),
+            _ => throw new InvalidOperationException($"Unexpected event type {evt.GetType()} in the journal of channel transfers."),
         };
 
     /// <summary>Records the error that is delaying a transfer. The error is not persisted.</summary>

@@ -30,7 +30,7 @@ internal sealed partial class ChannelListActor
         });
     }
 
-    private static Refusal ToTimeoutRefusal(Exception e) => new(ErrorCodes.Timeout, $"A channel did not respond: {e.Message} Try again.");
+    private static Refusal ToTimeoutRefusal(Exception e) => new(ErrorCodes.Timeout, $"A payment channel did not respond. Try again. Details: {e.Message}");
 
     private void Admit(ChannelListCommands.AdmitPayee admit)
     {

@@ -46,13 +46,14 @@ internal sealed partial class ChannelListActor : JournaledActor
                     : new Refusal(
                         ErrorCodes.RateLimited,
                         $"Refund limit reached: {ChannelLimits.RefundsPerWindow} failed calls were refunded today. "
-                            + $"Further refunds are limited by the amount that you have spent on successful calls."
+                            + $"Further calls are refunded only if your total refunds do not exceed your total spending on successful calls."
                     )
             )
         );
         Command<ChannelListCommands.GetByPayer>(get => Sender.Tell(new ChannelsOfPayer([.. _state.GetChannels(get.PayerPeerId, get.Currency)])));
         Command<GetChannelTotals>(_ =>
-            GetTotalsAsync(_state).PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A channel did not respond: {e.Message} Try again."))
+            GetTotalsAsync(_state)
+                .PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A payment channel did not respond. Try again. Details: {e.Message}"))
         );
         RegisterCreditHandlers();
         Command<StopEntity>(_ => Context.Stop(Self));

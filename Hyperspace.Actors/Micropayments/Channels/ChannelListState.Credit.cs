@@ -89,8 +89,8 @@ internal sealed partial record ChannelListState
                     null,
                     new Refusal(
                         ErrorCodes.Conflict,
-                        $"Payment '{reference}' is already recorded as {before.Amount} {(before.IsReceived ? "received" : "paid")}. "
-                            + $"Use a different reference."
+                        $"Payment '{reference}' is already recorded with a different amount or direction ({before.Amount} "
+                            + $"{(before.IsReceived ? "received" : "paid")}). Use a different reference."
                     )
                 ),
             _ when Int128.Abs(Apply(moved).Settled[(record.Counterparty, record.Amount.Currency)]) > Amount.MaxMicroUnits => (

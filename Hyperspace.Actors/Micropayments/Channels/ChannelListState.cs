@@ -88,8 +88,8 @@ internal sealed partial record ChannelListState
             { Deposit.IsZero: false } when !room.Covers(admit.Deposit.MicroUnits) => (
                 null,
                 Refuse(
-                    $"Insufficient credit: only {new Amount((ulong)room.AvailableMicro, admit.Deposit.Currency)} is available for this channel, out "
-                        + $"of the payer's credit limit of {new Amount(room.LimitMicro, admit.Deposit.Currency)}. "
+                    $"Insufficient credit: the payer's credit limit is {new Amount(room.LimitMicro, admit.Deposit.Currency)}, and only "
+                        + $"{new Amount((ulong)room.AvailableMicro, admit.Deposit.Currency)} is available for this channel. "
                         + $"Use a channel that is already open, or settle the amount owed first."
                 )
             ),

@@ -22,7 +22,8 @@ internal sealed partial class ChannelRpc
             return new ChannelTermsReply
             {
                 RefusedCode = ErrorCodes.ChannelRefused,
-                RefusedMessage = "This peer does not accept that currency on that chain. Omit the currency and chain to get the terms that it accepts.",
+                RefusedMessage =
+                    "This peer does not accept the requested currency on the requested chain. Omit the currency and chain to get this peer's payment terms.",
             };
         }
 
@@ -93,5 +94,6 @@ internal sealed partial class ChannelRpc
         return new ProvenChannel { Terms = highest?.Terms, Standing = standing };
     }
 
-    private static RpcException ChannelListUnavailable() => new(RpcStatus.Unavailable, "The channel list did not respond. Try again.");
+    private static RpcException ChannelListUnavailable() =>
+        new(RpcStatus.Unavailable, "The actor that tracks this peer's payment channels did not respond. Try again.");
 }

@@ -158,6 +158,7 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
     private static Refusal NotConfigured(ChannelTerms terms) =>
         new(
             ErrorCodes.ChannelRefused,
-            $"This peer is not configured for that escrow and token on chain {terms.ChainId}. Restart the peer with that chain configured."
+            $"This peer is not configured for the channel's escrow contract and token on chain {terms.ChainId}. "
+                + $"Restart the peer with that chain configured."
         );
 }

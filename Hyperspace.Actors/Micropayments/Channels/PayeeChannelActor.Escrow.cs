@@ -164,7 +164,7 @@ internal sealed partial class PayeeChannelActor
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.Timeout, "The request to the channel list timed out. Try again.");
+            return new Refusal(ErrorCodes.Timeout, "The actor that tracks this peer's payment channels did not respond in time. Try again.");
         }
     }
 

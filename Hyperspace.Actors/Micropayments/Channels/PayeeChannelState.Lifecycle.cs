@@ -107,7 +107,7 @@ internal sealed partial record PayeeChannelState
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
-                $"The channel's deposit in the escrow is {ToAmount(DepositMicro)}, not {ToAmount(topUp.DepositMicro)}. "
+                $"The channel's deposit in the escrow is {ToAmount(DepositMicro)}, not the requested {ToAmount(topUp.DepositMicro)}. "
                     + $"Top up the channel in the escrow, and wait for the transaction to be confirmed."
             );
         }
@@ -232,8 +232,8 @@ internal sealed partial record PayeeChannelState
         {
             { Finalized: true } => "The channel is already closed, and channel IDs cannot be reused. Open a new channel with a new salt.",
             { CloseRequestedAt: > 0 } => "The payer has requested to close this channel in the escrow. Open a new channel.",
-            _ when !escrow.Payee.Span.SequenceEqual(payee) => "The payee of the channel in the escrow is not this peer's wallet.",
-            _ when !escrow.Token.Span.SequenceEqual(token) => "The channel in the escrow holds a token that this peer does not accept.",
+            _ when !escrow.Payee.Span.SequenceEqual(payee) => "The escrow contract lists a payee for this channel that is not this peer's wallet.",
+            _ when !escrow.Token.Span.SequenceEqual(token) => "The channel's deposit in the escrow contract is in a token that this peer does not accept.",
             _ when escrow.Deposit <= escrow.Settled => "The channel in the escrow has no remaining funds.",
             _ => null,
         };
@@ -248,18 +248,20 @@ internal sealed partial record PayeeChannelState
 
         if (IdentityBindings.Verify(open.PayerBinding, out var reason) is not { } bound)
         {
-            return $"The payer's identity binding is invalid: {reason}.";
+            return $"The payer's identity binding (the proof that links its peer ID to its wallet) is invalid: {reason}.";
         }
 
         return terms switch
         {
-            _ when bound.Peer.ToString() != open.PayerPeerId.Value => "The identity binding does not belong to the calling peer.",
-            _ when !bound.Address.Span.SequenceEqual(terms.Payer.Span) => "The payer's address does not match the identity binding.",
+            _ when bound.Peer.ToString() != open.PayerPeerId.Value =>
+                "The identity binding (the proof that links a peer ID to a wallet) does not belong to the calling peer.",
+            _ when !bound.Address.Span.SequenceEqual(terms.Payer.Span) =>
+                "The payer's wallet address does not match the wallet that its identity binding links to its peer ID.",
             _ when !terms.Payee.Equals(localTerms.Payee) => "The payee's address does not match this peer's wallet.",
             _ when !terms.Token.Equals(localTerms.Token) || !terms.Escrow.Equals(localTerms.Escrow) || terms.ChainId != localTerms.ChainId =>
                 "The token, escrow and chain must match this peer's payment terms.",
             _ when terms.Domain != (uint)ChannelDomain.Native =>
-                "Channels between peers must sign vouchers in the native EIP-712 domain, not the legacy domain.",
+                "Vouchers on a channel between peers must be signed with Hyperspace's native EIP-712 domain, not the legacy domain.",
             _ when terms.Currency != localTerms.Currency => $"Unsupported currency: this peer accepts {localTerms.Currency}.",
             _ when terms.DepositMicro == 0 => "The deposit must be greater than zero.",
             _ when escrow is not null => null,

@@ -28,8 +28,8 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 meter.StreamId,
                 ErrorCodes.Conflict,
-                "No more payments can be charged for this stream. "
-                    + "The stream has ended or is too old, or its request ID was already used for a call. Start a new stream."
+                "This stream can no longer be charged. Either it has ended, it is too old, or its request ID was already used for a non-streaming "
+                    + "call. Start a new stream."
             );
         }
 
@@ -49,7 +49,7 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 meter.StreamId,
                 ErrorCodes.PaymentInsufficient,
-                $"The stream costs another {ToAmount(amount)}, but only {Balance} of the accepted vouchers is unspent. "
+                $"Continuing the stream costs {ToAmount(amount)}, but the payment channel's prepaid balance is only {Balance}. "
                     + $"Send a voucher for at least {ToAmount(SpentMicro + amount)}.",
                 SpentMicro + amount
             );
@@ -77,7 +77,7 @@ internal sealed partial record PayeeChannelState
         RefuseVoucher(
             null,
             ErrorCodes.PaymentInsufficient,
-            $"Only {Balance} of the accepted vouchers is unspent, but {wait.Amount} is required. "
+            $"The payment channel's prepaid balance is only {Balance}, but {wait.Amount} is required. "
                 + $"Send a voucher for at least {ToAmount(SpentMicro + wait.Amount.MicroUnits)}.",
             SpentMicro + wait.Amount.MicroUnits
         ).Reply;

@@ -37,7 +37,8 @@ internal sealed partial record PayeeChannelState
                     accept.RequestId,
                     ErrorCodes.Conflict,
                     before.IsVoided
-                        ? "This request ID was voided when an earlier status query found the request unpaid. Retry with a new request ID."
+                        ? "This request ID can no longer be paid, because an earlier status query already reported the request as unpaid. "
+                            + "Retry with a new request ID."
                         : "This request was already paid with a different voucher or at a lower price. Retry with a new request ID."
                 );
         }
@@ -60,14 +61,14 @@ internal sealed partial record PayeeChannelState
                 ? RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.PaymentStaleVoucher,
-                    $"The voucher amount {ToAmount(cumulative)} does not exceed the {ToAmount(AcceptedMicro)} already accepted. "
-                        + $"Sign a voucher for at least {ToAmount(required)}.",
+                    $"The voucher's cumulative amount of {ToAmount(cumulative)} must be higher than the {ToAmount(AcceptedMicro)} that was already "
+                        + $"accepted. Sign a voucher for at least {ToAmount(required)}.",
                     required
                 )
                 : RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.PaymentInsufficient,
-                    $"The request costs {accept.Price}, but the voucher covers only {ToAmount(balance)} beyond the amount already spent. "
+                    $"The request costs {accept.Price}, but the voucher leaves only {ToAmount(balance)} after earlier spending is deducted. "
                         + $"Sign a voucher for at least {ToAmount(required)}.",
                     required
                 );
@@ -132,7 +133,7 @@ internal sealed partial record PayeeChannelState
                 : RefuseVoucher(
                     spend.RequestId,
                     ErrorCodes.Conflict,
-                    "This request was already paid with a different amount, or was voided. Use a new request ID."
+                    "This request was already paid with a different amount, or its ID was invalidated by a status query. Use a new request ID."
                 );
         }
 
@@ -152,7 +153,7 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 spend.RequestId,
                 ErrorCodes.PaymentInsufficient,
-                $"The request costs {spend.Amount}, but only {ToAmount(AcceptedMicro - SpentMicro)} of the accepted vouchers is unspent. "
+                $"The request costs {spend.Amount}, but the payment channel's prepaid balance is only {ToAmount(AcceptedMicro - SpentMicro)}. "
                     + $"Send a voucher for at least {ToAmount(required)}.",
                 required
             );
@@ -200,8 +201,8 @@ internal sealed partial record PayeeChannelState
         {
             return Refuse(
                 ErrorCodes.RateLimited,
-                $"Too many status queries for unpaid requests ({VoidedSinceVoucher}) were made since the last voucher. "
-                    + $"Pay for a request before you query another."
+                $"Too many status queries ({VoidedSinceVoucher}) have asked about unpaid requests since the last voucher was sent. "
+                    + $"Pay for a request before you send another status query."
             );
         }
 

@@ -74,7 +74,7 @@ internal sealed partial class PayerChannelActor
             {
                 return new Refusal(
                     ErrorCodes.PaymentOverDeposit,
-                    $"The channel cannot pay {pay.Price} now because its deposit is exhausted or it is busy. Top up the channel, or try again."
+                    $"The channel cannot pay {pay.Price} now. Either its deposit is exhausted, or the channel is busy. Top up the channel, or try again."
                 );
             }
 
@@ -151,7 +151,12 @@ internal sealed partial class PayerChannelActor
         if (State is { IsClosing: true, Terms: { } terms, InFlight.IsEmpty: true } && _isReconciled && !_isCallingClose)
         {
             _isCallingClose = true;
-            RefuseWaiting(new Refusal(ErrorCodes.ChannelNotFound, "The channel is closing. Try again after it has closed, and a new channel will be opened."));
+            RefuseWaiting(
+                new Refusal(
+                    ErrorCodes.ChannelNotFound,
+                    "The payment channel is closing. Try again after it has closed. A new channel will then be opened automatically."
+                )
+            );
             CallCloseAsync(State.Payee, State.CurrentChannel).PipeTo(Self, failure: e => new CloseReplied(null, e.Message));
         }
     }

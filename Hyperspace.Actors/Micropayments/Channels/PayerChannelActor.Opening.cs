@@ -48,7 +48,10 @@ internal sealed partial class PayerChannelActor
         {
             ({ } reply, _) => new CreditReceived(reply.Credit),
             (null, var failure) => new OpenFailed(
-                new Refusal(ErrorCodes.PeerUnreachable, $"Could not get the available credit from the payee: {failure} Nothing was signed. Try again."),
+                new Refusal(
+                    ErrorCodes.PeerUnreachable,
+                    $"Could not ask the payee how much credit is available. Nothing was signed. Try again. Reason: {failure}"
+                ),
                 IsRefusedByPayee: false
             ),
         };
@@ -111,7 +114,7 @@ internal sealed partial class PayerChannelActor
                 IsRefusedByPayee: false
             ),
             (null, var failure) => new OpenFailed(
-                new Refusal(ErrorCodes.PeerUnreachable, $"Could not get the payment terms from the payee: {failure} Nothing was signed. Try again."),
+                new Refusal(ErrorCodes.PeerUnreachable, $"Could not get the payment terms from the payee. Nothing was signed. Try again. Reason: {failure}"),
                 IsRefusedByPayee: false
             ),
         };
@@ -141,7 +144,7 @@ internal sealed partial class PayerChannelActor
         var (list, key, terms, funded) = (_registry.Get<ActorKeys.Channels>(), State.ChannelKey, State.Terms!, State.Funded);
         OpenAsync(list, key, terms, funded)
             .PipeTo(Self, failure: e => new OpenFailed(
-                new Refusal(ErrorCodes.Internal, $"The channel could not be opened: {e.Message} Nothing was signed. Try again."),
+                new Refusal(ErrorCodes.Internal, $"The channel could not be opened. Nothing was signed. Try again. Reason: {e.Message}"),
                 IsRefusedByPayee: false
             ));
     }
@@ -158,7 +161,7 @@ internal sealed partial class PayerChannelActor
         catch (AskTimeoutException)
         {
             return new OpenFailed(
-                new Refusal(ErrorCodes.Timeout, "The request to the channel list timed out. Nothing was signed. Try again."),
+                new Refusal(ErrorCodes.Timeout, "The actor that tracks this peer's payment channels did not respond in time. Nothing was signed. Try again."),
                 IsRefusedByPayee: false
             );
         }
@@ -173,11 +176,11 @@ internal sealed partial class PayerChannelActor
         {
             ({ Standing: { Known: true, Open: true } }, _) => new Opened(),
             ({ } refused, _) => new OpenFailed(
-                new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to open a channel: {Truncate(refused.RefusedMessage)} Nothing was signed."),
+                new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to open a channel. Nothing was signed. Reason: {Truncate(refused.RefusedMessage)}"),
                 IsRefusedByPayee: true
             ),
             (null, var failure) => new OpenFailed(
-                new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to open a channel: {failure} Nothing was signed. Try again."),
+                new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to open a channel. Nothing was signed. Try again. Reason: {failure}"),
                 IsRefusedByPayee: false
             ),
         };

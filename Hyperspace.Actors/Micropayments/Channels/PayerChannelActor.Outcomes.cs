@@ -159,8 +159,8 @@ internal sealed partial class PayerChannelActor
         if (status.PayeeStanding is { } payeeStanding && State.RecoverMissingPayments(payeeStanding, status.RequestId) is { } lost)
         {
             Log.Warning(
-                "The journal of {0} was missing payments, which the payee has proved and which are now recovered. "
-                    + "This can happen after a backup is restored.",
+                "The journal of {0} was missing payments. They were recovered from proof that the payee provided. "
+                    + "Payments can be missing after a backup is restored.",
                 PersistenceId
             );
             CommitDeferred(lost);

@@ -111,7 +111,7 @@ internal sealed partial class PayerChannelActor
             OnReconciliationFailed(
                 new Refusal(
                     ErrorCodes.PeerUnreachable,
-                    $"Could not reconcile this peer's channels with the payee: {reported.Failure} Nothing was signed. Try again."
+                    $"Could not compare this peer's channel records with the payee's records. Nothing was signed. Try again. Reason: {reported.Failure}"
                 )
             );
             return;
@@ -151,8 +151,8 @@ internal sealed partial class PayerChannelActor
         if (missingEvents is not null)
         {
             Log.Warning(
-                "The journal of {0} was missing payments or channels, which the payee has proved and which are now recovered. "
-                    + "This can happen after a backup is restored.",
+                "The journal of {0} was missing payments or channels. They were recovered from proof that the payee provided. "
+                    + "Records can be missing after a backup is restored.",
                 PersistenceId
             );
         }

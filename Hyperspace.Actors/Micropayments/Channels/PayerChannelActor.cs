@@ -182,7 +182,10 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
                     _isOpening = true;
                     GetCreditAsync(pay)
                         .PipeTo(Self, failure: e => new OpenFailed(
-                            new Refusal(ErrorCodes.Internal, $"Could not get the available credit from the payee: {e.Message} Nothing was signed. Try again."),
+                            new Refusal(
+                                ErrorCodes.Internal,
+                                $"Could not ask the payee how much credit is available. Nothing was signed. Try again. Reason: {e.Message}"
+                            ),
                             IsRefusedByPayee: false
                         ));
                     return;

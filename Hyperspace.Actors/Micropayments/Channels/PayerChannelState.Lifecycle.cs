@@ -59,8 +59,8 @@ internal sealed partial record PayerChannelState
             _ when Funded => FundingInProgress,
             _ when Contradictions > MaxContradictions => new Refusal(
                 ErrorCodes.ChannelRefused,
-                "This payee has repeatedly claimed to reject a voucher and then kept it. This peer will sign no more vouchers for the payee. "
-                    + "Use another provider."
+                "This payee has repeatedly reported a voucher as rejected and later counted it as paid. "
+                    + "This peer will sign no more vouchers for the payee. Use another provider."
             ),
             _ => null,
         };
@@ -80,7 +80,10 @@ internal sealed partial record PayerChannelState
             _ when topUp.DepositMicro > Amount.MaxMicroUnits => (null, new Refusal(ErrorCodes.InvalidAmount, "The deposit exceeds the maximum amount.")),
             { ExpectedDepositMicro: { } from } when ToppingUpMicro == 0 && from != DepositMicro => (
                 null,
-                new Refusal(ErrorCodes.Conflict, $"The deposit was increased to {ToAmount(DepositMicro)} by another top-up. Try again if that is not enough.")
+                new Refusal(
+                    ErrorCodes.Conflict,
+                    $"Another top-up has already increased the deposit to {ToAmount(DepositMicro)}. If that deposit is not enough, top up again."
+                )
             ),
             _ when ToppingUpMicro > 0 && (topUp.ExpectedDepositMicro is not null || ToppingUpMicro != topUp.DepositMicro) => (
                 null,

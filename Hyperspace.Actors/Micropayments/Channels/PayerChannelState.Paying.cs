@@ -42,14 +42,17 @@ internal sealed partial record PayerChannelState
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
-                "This payee has repeatedly claimed to reject a voucher and then kept it. This peer will sign no more vouchers for the payee. "
-                    + "Use another provider."
+                "This payee has repeatedly reported a voucher as rejected and later counted it as paid. "
+                    + "This peer will sign no more vouchers for the payee. Use another provider."
             );
         }
 
         if (IsClosing)
         {
-            return Refuse(ErrorCodes.ChannelNotFound, "The channel is closing. Try again after it has closed, and a new channel will be opened.");
+            return Refuse(
+                ErrorCodes.ChannelNotFound,
+                "The payment channel is closing. Try again after it has closed. A new channel will then be opened automatically."
+            );
         }
 
         if (InFlight.Count >= EffectiveWindow)
@@ -74,8 +77,8 @@ internal sealed partial record PayerChannelState
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
-                "The payee's terms (wallet, token, escrow or chain) do not match the open channel. Discover the peer again. "
-                    + "If its terms have changed, close this channel, and the next payment will open a channel with the new terms."
+                "The payee's terms (wallet, token, escrow or chain) do not match those of the open channel. Discover the payee again to get its "
+                    + "current terms. If they have changed, close this channel. The next payment will then open a channel with the new terms."
             );
         }
 
@@ -204,7 +207,13 @@ internal sealed partial record PayerChannelState
     {
         if (Terms is null || !InFlight.ContainsKey(raise.RequestId))
         {
-            return (null, new Refusal(ErrorCodes.Conflict, $"No payment for {raise.RequestId} is in flight. Start the stream first."));
+            return (
+                null,
+                new Refusal(
+                    ErrorCodes.Conflict,
+                    $"The payment for stream {raise.RequestId} cannot be increased, because no such payment is in progress. Start the stream first."
+                )
+            );
         }
 
         if (raise.Increment.Currency != Currency || raise.Increment.IsZero)
@@ -229,8 +238,8 @@ internal sealed partial record PayerChannelState
                 null,
                 new Refusal(
                     ErrorCodes.PaymentOverDeposit,
-                    $"The stream needs {raise.Increment} more, but the channel has only "
-                        + $"{ToAmount(DepositMicro - Math.Min(committed, DepositMicro))} remaining. "
+                    $"The stream needs an additional payment of {raise.Increment}, but the payment channel has only "
+                        + $"{ToAmount(DepositMicro - Math.Min(committed, DepositMicro))} in funds remaining. "
                         + $"Top up the channel before starting a stream of this length."
                 )
             )
@@ -351,8 +360,8 @@ internal sealed partial record PayerChannelState
             ? null
             : new Refusal(
                 ErrorCodes.ChannelRefused,
-                $"Could not verify that the wallet in the terms belongs to the payee{(reason.Length > 0 ? ": " + reason : "")}. Nothing was signed. "
-                    + $"Discover the peer again."
+                $"Could not verify that the payee owns the wallet named in its payment terms{(reason.Length > 0 ? ": " + reason : "")}. "
+                    + $"Nothing was signed. Discover the peer again."
             );
 
     private static PayDecision.Refuse Refuse(string code, string message) => new(new Refusal(code, message));

@@ -103,7 +103,10 @@ internal sealed class SessionPayment(
         where T : class =>
         registry.TryGet<ActorKeys.Sessions>(out var sessions)
             ? sessions.AskEntityAsync<T>(message, Timeout, static (_, _) =>
-                new Refusal(ErrorCodes.PaymentPending, "The outcome of the payment is not known yet. Retry with the same request ID, which will not pay twice.")
+                new Refusal(
+                    ErrorCodes.PaymentPending,
+                    "The outcome of the payment is not known yet. Retry with the same request ID. You will not be charged twice."
+                )
             )
             : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.Internal, "Sessions are not available on this peer."));
 

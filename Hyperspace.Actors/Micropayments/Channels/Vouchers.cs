@@ -76,7 +76,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
         {
             ChannelDomain.Native => Native,
             ChannelDomain.Legacy => TempoStream,
-            _ => throw new ArgumentOutOfRangeException(nameof(domain), domain, "Invalid channel domain: expected native or legacy."),
+            _ => throw new ArgumentOutOfRangeException(nameof(domain), domain, "Invalid EIP-712 domain for a payment channel: expected native or legacy."),
         };
 
     private readonly record struct Key(string Name, ulong ChainId, UInt128 EscrowHigh, uint EscrowLow);

@@ -66,7 +66,7 @@ internal sealed partial class ChargeActor
         _settling.Remove(progress.PaymentId);
         if (progress.Failure is not null)
         {
-            Log.Warning("Settlement of a charge from {0} did not complete; will retry: {1}", _state.PayerKey, progress.Failure);
+            Log.Warning("On-chain settlement of a payment from {0} did not complete; will retry: {1}", _state.PayerKey, progress.Failure);
             return;
         }
 
@@ -78,7 +78,7 @@ internal sealed partial class ChargeActor
             case var evt:
                 if (evt is ChargeEvents.Failed failed)
                 {
-                    Log.Warning("Settlement of a charge from {0} failed; the amount is now owed: {1}", _state.PayerKey, failed.Reason);
+                    Log.Warning("On-chain settlement of a payment from {0} failed; the amount is now owed by that payer: {1}", _state.PayerKey, failed.Reason);
                 }
 
                 PersistAndReply(new ChargeDecision(evt, new object()), ActorRefs.Nobody);

@@ -94,7 +94,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         if (_replies.Count + _unlisted.Count >= MaxWaiting)
         {
             Sender.Tell(
-                new Refusal(ErrorCodes.RateLimited, "Too many payments from this address are waiting to be persisted. Nothing was charged. Try again.")
+                new Refusal(ErrorCodes.RateLimited, "Too many payments from this wallet address are waiting to be persisted. Nothing was charged. Try again.")
             );
             return;
         }

@@ -136,13 +136,14 @@ internal sealed record ChargeState(PayerKey PayerKey)
             return known.Fingerprint != accept.Fingerprint
                     ? Refuse(
                         ErrorCodes.Conflict,
-                        "This credential already paid for a different request and was not charged again. Use a new challenge to pay for this request."
+                        "This payment credential was already used to pay for a different request. Nothing more was charged. "
+                            + "Use a new challenge to pay for this request."
                     )
                 : !accept.IsSecret && (Submitted.Contains(authorization.PaymentId) || known.Settlement is SettlementStatus.Settled or SettlementStatus.Failed)
                     ? Refuse(
                         ErrorCodes.AlreadyServed,
-                        "This request was already paid and served, and was not charged again. "
-                            + "Anyone can now read the credential on the blockchain, so you need the original Idempotency-Key to retrieve the response."
+                        "This request was already paid and served, and was not charged again. To retrieve the response, send the original "
+                            + "Idempotency-Key. The payment credential alone is not enough, because it is now public on the blockchain."
                     )
                 : new ChargeDecision(null, CreateRepeatedReply(known));
         }
@@ -162,7 +163,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             return Refuse(
                 ErrorCodes.PayerOwes,
-                $"Earlier payments of {ToAmount(OwedMicro)} from this address could not be settled. Fund the address. "
+                $"Earlier payments of {ToAmount(OwedMicro)} from this wallet address could not be settled on chain. Add funds to the wallet. "
                     + $"Requests will be served again after the amount is settled."
             );
         }
@@ -171,7 +172,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             return Refuse(
                 ErrorCodes.RateLimited,
-                $"This address has reached the limit of {Payments.Count} payment authorizations that this peer stores per address. "
+                $"This peer already stores {Payments.Count} payment authorizations from this wallet address, which is the maximum. "
                     + $"Try again when some have expired."
             );
         }
@@ -182,7 +183,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
             return Refuse(
                 ErrorCodes.RateLimited,
                 $"This payment would exceed the {ToAmount(options.MaxUnsettledMicro)} limit on unsettled payments. Earlier payments of "
-                    + $"{ToAmount(UnsettledMicro)} from this address are still being settled. Nothing was charged. Try again in a minute."
+                    + $"{ToAmount(UnsettledMicro)} from this wallet address are still being settled. Nothing was charged. Try again in a minute."
             );
         }
 
@@ -191,8 +192,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             return Refuse(
                 ErrorCodes.PaymentInsufficient,
-                $"Insufficient funds: the address holds {accept.Funds} on chain {authorization.ChainId}, of which {ToAmount(open)} is committed to "
-                    + $"unsettled payments. Nothing was charged. Fund the address first."
+                $"Insufficient funds: the wallet holds {accept.Funds} on chain {authorization.ChainId}, of which {ToAmount(open)} is committed to "
+                    + $"unsettled payments. Nothing was charged. Add funds to the wallet first."
             );
         }
 
@@ -365,7 +366,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
                     OwedMicro = OwedMicro - Payments[e.PaymentId].Micro,
                 };
             default:
-                throw new ArgumentException($"Unexpected event {evt.GetType().Name} for charges.", nameof(evt));
+                throw new ArgumentException($"Unexpected event type {evt.GetType().Name} in the journal of a payer's HTTP payments.", nameof(evt));
         }
     }
 

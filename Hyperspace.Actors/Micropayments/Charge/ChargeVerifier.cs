@@ -121,7 +121,7 @@ internal sealed class ChargeVerifier(
         var challenge = credential.Challenge;
         if (challenge.Method != EvmCharge.Method || challenge.Intent != EvmCharge.Intent)
         {
-            return Reject(PaymentProblem.Unsupported("This resource requires payment with evm/charge."));
+            return Reject(PaymentProblem.Unsupported("This resource requires the evm/charge payment method."));
         }
 
         if (!key.Verify(challenge))
@@ -168,7 +168,9 @@ internal sealed class ChargeVerifier(
             && !source.Equals(EvmText.FormatSource(chainId, transfer.Authorization.From.Span), StringComparison.OrdinalIgnoreCase)
         )
         {
-            return Reject(PaymentProblem.NotVerified("The credential's source does not match the signing address."));
+            return Reject(
+                PaymentProblem.NotVerified("The payment credential's 'source' field does not match the wallet address that signed the authorization.")
+            );
         }
 
         if (!EvmCharge.IsNonceForChallenge(transfer.Authorization.Nonce.Span, challenge))
@@ -211,7 +213,9 @@ internal sealed class ChargeVerifier(
             || target.Chain.Token.Currency != route.Price.Currency.Code
             || !payment.Accepted.Equals(CreateRequirements(target.Chain, route.Price.MicroUnits))
             ? Reject(
-                PaymentProblem.InvalidChallenge("The 'accepted' requirements do not match any offered payment option. Choose an option from this response.")
+                PaymentProblem.InvalidChallenge(
+                    "The payment's 'accepted' field does not match any offered payment option. Choose an option from this response."
+                )
             )
             : Verify(payment.Transfer, target, route, PaymentProtocol.X402);
     }
@@ -256,7 +260,7 @@ internal sealed class ChargeVerifier(
         return authorization switch
         {
             _ when !authorization.To.Span.SequenceEqual(payTo.Span) => Reject(
-                PaymentProblem.NotVerified("The authorization's recipient does not match the requested address.")
+                PaymentProblem.NotVerified("The authorization's recipient does not match the wallet address in the payment request.")
             ),
             _ when authorization.Value != route.Price.MicroUnits => Reject(
                 PaymentProblem.Insufficient($"The authorization is for {authorization.Value} token units, but the price is exactly {route.Price.MicroUnits}.")

@@ -78,8 +78,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             replyTo.Tell(
                 new Refusal(
                     ErrorCodes.PaymentPending,
-                    "The fetch is still running, but its response cannot be returned to this call. "
-                        + "Retry with the same idempotency key, which will not pay twice."
+                    "The actor that manages HTTP requests stopped, so it cannot return the response. The request itself is still running. "
+                        + "Retry with the same idempotency key. You will not be charged twice."
                 )
             );
         }
@@ -101,7 +101,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         }
         else if (_running.Count >= MaxConcurrentFetches)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many fetches are running (maximum {MaxConcurrentFetches}). Try again later."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many HTTP requests are in progress (maximum {MaxConcurrentFetches}). Try again later."));
         }
         else
         {
@@ -116,8 +116,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                     Sender.Tell(
                         new Refusal(
                             ErrorCodes.PaymentPending,
-                            $"A payment of {signed} was already sent for this request, and its outcome is unknown. The current maximum price of "
-                                + $"{command.MaxPrice} does not cover that payment. Set the maximum price to {signed} to resend the same payment."
+                            $"A payment of {signed} was already sent for this request, and its outcome is unknown. The payment cannot be resent "
+                                + $"under the current maximum price of {command.MaxPrice}. Set the maximum price to {signed} to resend the same payment."
                         )
                     );
                     break;
@@ -141,7 +141,9 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         }
         else if (running.Callers.Count >= MaxCallersPerFetch)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many callers are waiting for this fetch (maximum {MaxCallersPerFetch})."));
+            Sender.Tell(
+                new Refusal(ErrorCodes.RateLimited, $"Too many callers are waiting for the response to this HTTP request (maximum {MaxCallersPerFetch}).")
+            );
         }
         else
         {
@@ -160,7 +162,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                 key,
                 new Refusal(
                     ErrorCodes.Internal,
-                    "The fetch failed because of an internal error. See the log for details. Retry with the same idempotency key."
+                    "The HTTP request failed because of an internal error. See the log for details. Retry with the same idempotency key."
                 ),
                 e
             )
@@ -257,7 +259,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         _checkWaiters.Clear();
         if (result.Failure is not null)
         {
-            Log.Warning("Failed to check some of the {0} unresolved payments: {1}", _state.OpenCount, result.Failure.Message);
+            Log.Warning("Failed to check some of the {0} payments whose outcome is unknown: {1}", _state.OpenCount, result.Failure.Message);
         }
     }
 

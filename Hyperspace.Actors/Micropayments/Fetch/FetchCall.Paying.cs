@@ -94,7 +94,10 @@ internal sealed partial class FetchCall
         var signed = authorization.Signed;
         var (token, failure) = await SendAsync(t => services.Stripe!.MintAsync(offer, signed.ReservationId, t)).ConfigureAwait(false);
         var recorded = token is null
-            ? new Refusal(ErrorCodes.PaymentRequired, $"Could not create the Stripe token to pay {authorization.Amount} by card. {failure} Nothing was paid.")
+            ? new Refusal(
+                ErrorCodes.PaymentRequired,
+                $"Could not create the Stripe token to pay {authorization.Amount} by card. Nothing was paid. Reason: {failure}"
+            )
             : await RecordAsync(new FetchEvents.Minted(signed.Key, signed.Number, offer.Credential(token))).ConfigureAwait(false);
         if (recorded.Value is { Outcome: FetchOutcome.Unknown, HasCredential: true } ready)
         {
@@ -149,13 +152,13 @@ internal sealed partial class FetchCall
             (FetchOutcome.Unknown, { IsSuccess: true }) => CreateResponse(response, FetchPayment.Pending, known),
             (FetchOutcome.Paid, _) => new Refusal(
                 ErrorCodes.AlreadyServed,
-                $"This call was already paid ({known.Amount}), but the server did not return the response again{FormatCause(response, failure)}."
+                $"This call was already paid ({known.Amount}), but the server did not resend its response{FormatCause(response, failure)}."
             ),
             _ => new Refusal(
                 ErrorCodes.PaymentPending,
-                $"A payment of {known.Amount} was sent, but its outcome is unknown{FormatCause(response, failure)}. The amount stays reserved until the "
-                    + $"authorization expires ({known.ExpiresAt:O}) and {known.OutcomeSource} confirms the outcome. "
-                    + $"Retry with idempotency key '{signed.Key}' to resend the same payment. A different key would pay twice."
+                $"A payment of {known.Amount} was sent, but its outcome is unknown{FormatCause(response, failure)}. The amount stays reserved until "
+                    + $"the authorization has expired (at {known.ExpiresAt:O}) and {known.OutcomeSource} has confirmed the outcome. "
+                    + $"Retry with idempotency key '{signed.Key}' to resend the same payment. If you use a different key, you may pay twice."
             ),
         };
     }

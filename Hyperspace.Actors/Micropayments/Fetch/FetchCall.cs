@@ -120,7 +120,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         var free = Amount.Zero(command.MaxPrice.Currency);
         var reservationId = CreateReservationId();
         var unreachable = response is null
-            ? new Refusal(ErrorCodes.PeerUnreachable, $"{call.Url.Authority} did not respond: {failure} Nothing was paid.")
+            ? new Refusal(ErrorCodes.PeerUnreachable, $"{call.Url.Authority} did not respond. Nothing was paid. Reason: {failure}")
             : null;
         if (await ReserveAsync(reservationId, free, channelKey: null).ConfigureAwait(false) is { } refused)
         {

@@ -109,7 +109,7 @@ internal sealed record FetchState
             return OpenCount >= FetchLimits.MaxOpenAuthorizations
                 ? Refuse(
                     ErrorCodes.RateLimited,
-                    $"Too many payments are unresolved (maximum {FetchLimits.MaxOpenAuthorizations}). Wait for some of them to complete or expire."
+                    $"Too many payments have an unknown outcome (maximum {FetchLimits.MaxOpenAuthorizations}). Wait for some of them to complete or expire."
                 )
                 : new FetchDecision.SendNew(1);
         }
@@ -130,8 +130,8 @@ internal sealed record FetchState
             FetchOutcome.Unknown or FetchOutcome.Paid when now < last.ExpiresAt => new FetchDecision.Resend(last),
             FetchOutcome.Unknown => Refuse(
                 ErrorCodes.PaymentPending,
-                $"The authorization for {last.Amount} expired at {last.ExpiresAt:O}, and it is not yet known whether it was used. "
-                    + $"Until {last.OutcomeSource} confirms the outcome, the amount stays reserved and no new payment is signed."
+                $"The payment authorization for {last.Amount} expired at {last.ExpiresAt:O}, and it is not yet known whether the server collected "
+                    + $"the payment. Until {last.OutcomeSource} confirms the outcome, the amount stays reserved and no new payment is signed."
             ),
             FetchOutcome.Paid => Refuse(
                 ErrorCodes.AlreadyServed,
@@ -139,7 +139,8 @@ internal sealed record FetchState
             ),
             _ when earlier.Count >= FetchLimits.MaxAuthorizationsPerCall => Refuse(
                 ErrorCodes.RateLimited,
-                $"This call has reached the limit of {FetchLimits.MaxAuthorizationsPerCall} rejected or expired payments. Use a new idempotency key."
+                $"This call has already had {FetchLimits.MaxAuthorizationsPerCall} payments that were rejected or expired, which is the maximum. "
+                    + $"Use a new idempotency key."
             ),
             _ => new FetchDecision.SendNew(earlier.Count + 1),
         };
@@ -174,7 +175,7 @@ internal sealed record FetchState
             FetchEvents.Refused => With(evt, FetchOutcome.Refused, null),
             FetchEvents.Paid e => With(evt, FetchOutcome.Paid, e.Reference),
             FetchEvents.Unused => With(evt, FetchOutcome.Unused, null),
-            _ => throw new InvalidOperationException($"Unexpected event {evt.GetType().Name} for a fetch."),
+            _ => throw new InvalidOperationException($"Unexpected event type {evt.GetType().Name} in the journal of paid HTTP requests."),
         };
 
     /// <summary>Returns the authorization for a reservation, or null if there is none.</summary>

@@ -40,7 +40,7 @@ internal static class OfferSelector
             var reason =
                 offer is TokenOffer token ? Validate(token, chain, maxPrice.Currency)
                 : !hasStripe ? StripeNotConfigured
-                : maxPrice.Currency.Code is not ("USDC" or "USD") ? $"The price is in USD, not {maxPrice.Currency}."
+                : maxPrice.Currency.Code is not ("USDC" or "USD") ? $"The price is in USD, but the maximum price was given in {maxPrice.Currency}."
                 : null;
             if (reason is null && offer.Micro <= maxPrice.MicroUnits)
             {
@@ -65,9 +65,11 @@ internal static class OfferSelector
     private static string? Validate(TokenOffer offer, ChainOptions? chain, Currency currency) =>
         chain is null ? $"Chain {offer.ChainId} is not configured."
         : !chain.Token.Address.Span.SequenceEqual(offer.Token) ? $"Token {Evm.Hex.Encode(offer.Token)} is not the configured token for chain {offer.ChainId}."
-        : offer.TokenName is { } name && name != chain.Token.Name ? "The token's name does not match the configured name."
-        : offer.TokenVersion is { } version && version != chain.Token.Version ? "The token's version does not match the configured version."
-        : chain.Token.Currency != currency.Code ? $"The price is in {chain.Token.Currency}, not {currency}."
+        : offer.TokenName is { } name && name != chain.Token.Name
+            ? "The token name in the server's payment offer does not match the token name configured for the chain."
+        : offer.TokenVersion is { } version && version != chain.Token.Version
+            ? "The token version in the server's payment offer does not match the token version configured for the chain."
+        : chain.Token.Currency != currency.Code ? $"The price is in {chain.Token.Currency}, but the maximum price was given in {currency}."
         : null;
 
     private static List<PaymentOffer> Read(BufferedHttpResponse response, byte[] body, bool withAuthorization, DateTimeOffset now, List<string> reasons)
@@ -79,7 +81,10 @@ internal static class OfferSelector
             {
                 if (withAuthorization && !challenge.ContainsKey("header"))
                 {
-                    reasons.Add("MPP needs the Authorization header for its credential, but the request already uses that header.");
+                    reasons.Add(
+                        "The Machine Payments Protocol (MPP) sends its payment credential in the Authorization header, but the request already uses "
+                            + "that header."
+                    );
                 }
                 else
                 {

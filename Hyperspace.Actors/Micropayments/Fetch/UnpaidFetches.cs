@@ -50,8 +50,8 @@ internal sealed class UnpaidFetches
         {
             return new Refusal(
                 ErrorCodes.NotFound,
-                $"Session '{session}' has had no unpaid request since this peer started, so there is nothing to pay for. "
-                    + $"Pass 'url' to specify the resource."
+                $"Session '{session}' has had no unpaid request (one that still needs a payment) since this peer started. "
+                    + $"Pass 'url' to specify the resource to pay for."
             );
         }
 

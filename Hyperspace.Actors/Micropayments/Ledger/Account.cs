@@ -78,7 +78,10 @@ internal readonly record struct Account
     private static Account Create(string prefix, string rest) =>
         rest.Length is > 0 and <= MaxLength - 16
             ? new Account(prefix + rest)
-            : throw new ArgumentException($"An account name must have a value after its prefix and be at most {MaxLength} characters long.", nameof(rest));
+            : throw new ArgumentException(
+                $"A ledger account name must not be empty after its prefix, and must be at most {MaxLength} characters long.",
+                nameof(rest)
+            );
 
     private static string FormatAddress(ulong chainId, ReadOnlySpan<byte> address) =>
         string.Create(CultureInfo.InvariantCulture, $"{chainId}:{Hex.Encode(address)}");

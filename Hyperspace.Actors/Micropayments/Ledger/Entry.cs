@@ -64,7 +64,8 @@ internal sealed class Entry
         if (nonZero.Count > MaxLines || sums.Values.Any(sum => sum != 0))
         {
             throw new InvalidOperationException(
-                $"A ledger entry can have at most {MaxLines} lines, and they must sum to zero in each currency. Lines: {string.Join("; ", nonZero)}."
+                $"A ledger entry can have at most {MaxLines} lines, and their amounts must sum to zero in each currency. "
+                    + $"Lines: {string.Join("; ", nonZero)}."
             );
         }
 

@@ -32,7 +32,7 @@ internal sealed partial class LedgerActor
                     audit,
                     replyTo,
                     before,
-                    new Refusal(ErrorCodes.Timeout, $"The channels did not respond: {e.Message} Try again.")
+                    new Refusal(ErrorCodes.Timeout, $"The payment channels did not respond. Try again. Details: {e.Message}")
                 )
             );
         return null;

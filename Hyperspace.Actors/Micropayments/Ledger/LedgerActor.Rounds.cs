@@ -40,8 +40,8 @@ internal sealed partial class LedgerActor
                     ErrorCodes.Conflict,
                     start == long.MaxValue
                         ? "There is no settlement round to close: no channel payments have been made since the last round."
-                        : $"The current settlement round is already closed. "
-                            + $"Later payments belong to round {RoundState.FormatName(start)}, which cannot be closed until it has started."
+                        : $"The current settlement round is already closed. Payments made since then belong to round "
+                            + $"{RoundState.FormatName(start)}, which has not started yet and therefore cannot be closed."
                 );
         }
 

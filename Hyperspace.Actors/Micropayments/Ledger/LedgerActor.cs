@@ -157,8 +157,8 @@ internal sealed partial class LedgerActor : JournaledActor
     private static Refusal ToStorageRefusal(Exception e) =>
         new(
             ErrorCodes.Internal,
-            $"Cannot access {LedgerFile.FileName} or the payments journal: {e.Message} No funds are affected. "
-                + $"Check the disk that holds the data directory, then try again."
+            $"Cannot access {LedgerFile.FileName} or the payments journal. No funds are affected. "
+                + $"Check the disk that holds the data directory, then try again. Reason: {e.Message}"
         );
 
     private void PersistEvent(object evt, IActorRef replyTo, Action then) => PersistFor(replyTo, evt, e =>

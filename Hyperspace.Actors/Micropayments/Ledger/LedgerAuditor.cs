@@ -69,7 +69,9 @@ internal sealed class LedgerAuditor(PeerOptions options)
 
             if (rebuilt.GetPosition() != position)
             {
-                AddDifference($"The ledger is at journal position {position}, but replaying the journal ends at position {rebuilt.GetPosition()}.");
+                AddDifference(
+                    $"The ledger has processed the journal up to position {position}, but a replay of the journal ends at position {rebuilt.GetPosition()}."
+                );
             }
 
             foreach (var (table, columns, key, accountColumn) in Tables)
@@ -182,7 +184,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
 
         foreach (var (currency, sum) in sums.Where(s => s.Value != 0))
         {
-            AddDifference($"The lines in {currency} sum to {LedgerPage.FormatAmount(sum)} instead of zero.");
+            AddDifference($"The ledger's debits and credits in {currency} sum to {LedgerPage.FormatAmount(sum)} instead of zero.");
         }
     }
 
@@ -196,7 +198,9 @@ internal sealed class LedgerAuditor(PeerOptions options)
             var lines = queries.ComputeRound(through, closed.Through, (counterparty, currency) => positions.GetValueOrDefault((counterparty, currency)));
             if (!lines.SequenceEqual(closed.Lines))
             {
-                AddDifference($"Round {RoundState.FormatName(closed.StartMs)} was closed with net amounts that do not match the journal.");
+                AddDifference(
+                    $"Settlement round {RoundState.FormatName(closed.StartMs)} was closed with net amounts that do not match the payments in the journal."
+                );
             }
 
             through = closed.Through;
@@ -310,7 +314,7 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
             {
                 PayeeBook b => b.ChannelId,
                 PayerBook b => b.ChannelId,
-                _ => throw new ArgumentException($"{book.GetType().Name} is not a channel book.", nameof(book)),
+                _ => throw new ArgumentException($"{book.GetType().Name} is not the ledger state of a payment channel.", nameof(book)),
             }
         );
 
@@ -320,6 +324,6 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
         {
             PayeeBook or PayerBook { IsClosed: true } => 0,
             PayerBook b => b.Flying.Aggregate((Int128)b.AcceptedMicro - b.SpentMicro, (sum, f) => sum + f.PriceMicro),
-            _ => throw new ArgumentException($"{book.GetType().Name} is not a channel book.", nameof(book)),
+            _ => throw new ArgumentException($"{book.GetType().Name} is not the ledger state of a payment channel.", nameof(book)),
         };
 }

@@ -99,7 +99,7 @@ internal sealed class TokenMeter(
                     yield return Stop(
                         new Refusal(
                             ErrorCodes.PaymentInsufficient,
-                            $"The payer has allowed this stream to spend {allowance.Limit}, but it needs {required} to continue."
+                            $"The payer limited this stream's total cost to {allowance.Limit}, but continuing would raise the total to {required}."
                         )
                     );
                     yield break;
@@ -187,7 +187,7 @@ internal sealed class TokenMeter(
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.Timeout, "The request to the channel timed out. Call channel.status to get the cost of the stream.");
+            return new Refusal(ErrorCodes.Timeout, "The payment channel did not respond in time. Call channel.status to get the cost of the stream.");
         }
     }
 

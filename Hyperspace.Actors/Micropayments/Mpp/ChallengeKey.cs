@@ -29,7 +29,9 @@ internal sealed class ChallengeKey(ReadOnlyMemory<byte> secret)
         var secret = File.ReadAllBytes(path);
         return secret.Length == Size
             ? new ChallengeKey(secret)
-            : throw new InvalidDataException($"{path} does not contain a valid challenge key. Delete the file and restart to generate a new key.");
+            : throw new InvalidDataException(
+                $"{path} does not contain a valid key for signing payment challenges. Delete the file and restart to generate a new key."
+            );
     }
 
     /// <summary>Returns a copy of the challenge with its computed ID.</summary>

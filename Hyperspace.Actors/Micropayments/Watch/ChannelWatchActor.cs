@@ -31,7 +31,7 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
         {
             if (done.Problem is not null)
             {
-                _log.Warning("Failed to check on-chain channels: {0} Will retry.", done.Problem);
+                _log.Warning("Failed to check on-chain channels; will retry: {0}", done.Problem);
             }
 
             Timers.StartSingleTimer("look", new Check(), watch.Interval);

@@ -128,9 +128,8 @@ internal static class PostgresConnection
                     $"The schema upgrade of {url} timed out after one minute because another program, such as pg_dump, is reading the tables. "
                         + $"Restart this process when that program has finished. The peer's other processes keep running.",
                 PostgresException error => $"The database {url} returned an error: {error.MessageText} ({error.SqlState}).",
-                _ =>
-                    $"Cannot connect to the database {url}: {GetInnermostMessage(e)} Check that the server is running and that the host and port in --database "
-                        + $"are correct.",
+                _ => $"Cannot connect to the database {url}. Check that the server is running and that the host and port in --database are correct. "
+                    + $"Reason: {GetInnermostMessage(e)}",
             },
             e
         );

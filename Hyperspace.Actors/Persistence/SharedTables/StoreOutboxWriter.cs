@@ -192,7 +192,7 @@ internal sealed class StoreOutboxWriter : IDisposable
             catch (Exception e)
             {
                 // This thread must survive any failure, because callers are waiting for it.
-                WarnOnce($"Failed to verify {_name} against the database or to clean it up; retrying later: {e.Message}");
+                WarnOnce($"Failed to run maintenance on {_name} (cleanup, or verification against the database); retrying later: {e.Message}");
             }
         }
     }

@@ -62,7 +62,8 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         {
             var error = new Refusal(
                 ErrorCodes.TooLarge,
-                $"The step's output is {bytes} bytes; the maximum is {TaskLimits.MaxOutputBytes}. Request less data, or request a URL instead."
+                $"The step's output is {bytes} bytes; the maximum is {TaskLimits.MaxOutputBytes}. "
+                    + $"Request less data, or have the step return a URL to the data."
             );
 
             // Do not retry. The call was paid for, and another worker would charge for an equally large output.

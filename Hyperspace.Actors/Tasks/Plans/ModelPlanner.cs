@@ -63,7 +63,7 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
             {
                 return new Refusal(
                     ErrorCodes.ToolFailed,
-                    $"The request to the planner model failed: {e.Message} Provide a plan, or omit the plan to run the task as a single step."
+                    $"The request to the planner model failed. Provide a plan, or omit the plan to run the task as a single step. Reason: {e.Message}"
                 );
             }
 
@@ -75,12 +75,12 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
 
             lastError = refusal!;
             messages.Add(new ChatMessage(ChatRole.Assistant, planJson));
-            messages.Add(new ChatMessage(ChatRole.User, $"The plan is invalid: {lastError.Message} Respond with the complete corrected plan."));
+            messages.Add(new ChatMessage(ChatRole.User, $"The plan is invalid. Respond with the complete corrected plan. Error: {lastError.Message}"));
         }
 
         return new Refusal(
             ErrorCodes.ToolFailed,
-            $"The model returned an invalid plan: {lastError.Message} Provide a plan, or omit the plan to run the task as a single step."
+            $"The model returned an invalid plan. Provide a plan, or omit the plan to run the task as a single step. Error: {lastError.Message}"
         );
     }
 

@@ -59,7 +59,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             _services.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), RegisterTimeout).PipeTo(Self, success: reply => reply.ToMessage());
         });
         Receive<ToolList>(WithdrawOrphanedTools);
-        Receive<Refusal>(refusal => _log.Warning("Could not check for tools of disconnected agents: {0}", refusal.Message));
+        Receive<Refusal>(refusal => _log.Warning("Could not check whether disconnected agents still have tools registered: {0}", refusal.Message));
         Receive<IgnoredReply>(_ => { });
     }
 
@@ -311,7 +311,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private void WithdrawTaskType(string taskType)
     {
-        _log.Info("No agent is serving task type '{0}'; withdrawing its tool.", taskType);
+        _log.Info("No agent is serving task type '{0}'; unregistering the tool that offers this task type to other peers.", taskType);
         foreach (var work in _state.WorkItems.Values.Where(w => w.Agent is null && w.Request.TaskType == taskType).ToList())
         {
             End(work, new TaskDone(null, ErrorText.Format(ErrorCodes.ToolFailed, "The agent that was running the task disconnected.")));

@@ -24,13 +24,13 @@ internal sealed record AgentCardReadResult(ToolCommands.AnnounceAgent Command, s
         string?[] notes =
         [
             Profile!.UnusableReason is { } why
-                ? $"The agent is discoverable but not callable: {why} Announce it again with a card that has "
+                ? $"The agent is discoverable but not callable. Announce it again with a card that has "
                     + $"\"supportedInterfaces\":[{{\"url\":\"https://…\",\"protocolBinding\":\"JSONRPC\",\"protocolVersion\":\"1.0\"}}], or serve its "
-                    + $"tasks with recursive.serve."
+                    + $"tasks with recursive.serve. Reason: {why}"
                 : null,
             name != Profile.Name
                 ? $"The agent was registered as '{name}' because this peer already has a tool named '{Profile.Name}'. "
-                    + $"Use tool.unregister to remove either tool."
+                    + $"To remove the agent or the existing tool, use tool.unregister."
                 : null,
             Profile is { UnusableReason: null, RequiresCredentials: true } && Command.Headers.Count == 0
                 ? "The agent's card requires credentials. If calls fail, announce the agent again with headers such as {\"Authorization\":\"Bearer …\"}."
@@ -81,8 +81,8 @@ internal sealed class AgentCardReader(A2aHttpClients http)
                     $"The card from {url.Host} points to {i.Url}, which is not a public address. Pass the card's JSON with the correct address."
                 ),
                 { Interface: { } i } when command.Headers.Count > 0 && !IsSameServer(url, new Uri(i.Url)) => Refused(
-                    $"The card from {url.Authority} points to a different server, {i.Url}, which would receive your headers. "
-                        + $"If that is intended, pass the card's JSON together with the headers.",
+                    $"The agent card from {url.Authority} points to a different server, {i.Url}. "
+                        + $"The headers that you passed would be sent to that server. If that is intended, pass the card's JSON together with the headers.",
                     ErrorCodes.InvalidParams
                 ),
                 var profile => new AgentCardReadResult(command, json, profile, isUntrusted, null),

@@ -46,7 +46,7 @@ internal static class ToolValidation
         var tags = definition.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Distinct(StringComparer.Ordinal).ToList();
         if (tags.Count > MaxCapabilities)
         {
-            return Invalid($"The tool has {tags.Count} capabilities; the maximum is {MaxCapabilities}.");
+            return Invalid($"The tool has {tags.Count} capability tags; the maximum is {MaxCapabilities}.");
         }
 
         if (tags.Find(t => !IsValidCapability(t)) is { } bad)
@@ -61,7 +61,9 @@ internal static class ToolValidation
 
         if (definition.PerTokens is < 0 or > ToolDefinition.MaxPerTokens)
         {
-            return Invalid($"Invalid perTokens {definition.PerTokens}: expected 0 (priced per call) to {ToolDefinition.MaxPerTokens}.");
+            return Invalid(
+                $"Invalid perTokens {definition.PerTokens}: expected a number from 0 to {ToolDefinition.MaxPerTokens}. Use 0 to price the tool per call."
+            );
         }
 
         var schema = string.IsNullOrWhiteSpace(definition.InputSchema) ? """{"type":"object"}""" : definition.InputSchema;

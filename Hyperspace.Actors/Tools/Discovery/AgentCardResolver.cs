@@ -60,7 +60,8 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
                 ? new AgentCardFound(id, provider.ToString(), fullCard)
                 : new Refusal(
                     ErrorCodes.BadEnvelope,
-                    $"The card from {provider} is invalid or does not match the signed hash. If the agent was just updated, try again in a minute."
+                    $"The agent card from {provider} is invalid or does not match the hash that the provider announced. "
+                        + $"If the agent was just updated, try again in a minute."
                 );
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException)

@@ -75,7 +75,7 @@ internal sealed class DiscoveryActor : HandlerActor
             Sender.Tell(
                 new Refusal(
                     ErrorCodes.RateLimited,
-                    $"Too many concurrent discoveries; the maximum is {MaxConcurrentDiscoveries}. Try again when a discovery has finished."
+                    $"Too many concurrent tool searches; the maximum is {MaxConcurrentDiscoveries}. Try again when a search has finished."
                 )
             );
             return;

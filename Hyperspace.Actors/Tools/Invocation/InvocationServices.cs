@@ -139,5 +139,9 @@ internal sealed class InvocationServices(
             : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.Internal, missingActorMessage));
 
     private static Refusal TimedOut(object message, TimeSpan timeout) =>
-        new(ErrorCodes.PaymentPending, $"{message.GetType().Name} timed out after {timeout.TotalSeconds} seconds. Check the session before you try again.");
+        new(
+            ErrorCodes.PaymentPending,
+            $"The {message.GetType().Name} request timed out after {timeout.TotalSeconds} seconds. "
+                + $"Before you try again, check whether the session was charged."
+        );
 }

@@ -126,7 +126,7 @@ internal sealed record RemoteCallAttempt(
             return attempt is { Challenge: null, Outcome: null, Refused: null }
                 ? attempt with
                 {
-                    Failure = new Refusal(ErrorCodes.PeerUnreachable, "The provider closed the call without returning a result."),
+                    Failure = new Refusal(ErrorCodes.PeerUnreachable, "The provider closed the response stream without returning a result."),
                 }
                 : attempt;
         }

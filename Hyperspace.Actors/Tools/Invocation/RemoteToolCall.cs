@@ -390,7 +390,10 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     }
 
     private static Refusal CreatePaymentRequired(Amount price) =>
-        new(ErrorCodes.PaymentRequired, $"The provider requires a payment of {price}. The next step in the session's trace shows whether it was paid.");
+        new(
+            ErrorCodes.PaymentRequired,
+            $"The provider requires a payment of {price}. The next entry in the session's trace shows whether the payment was made."
+        );
 
     /// <summary>Returns the price in a payment challenge, or null if the challenge is invalid.</summary>
     private static Amount? ParsePrice(PaymentRequired challenge) =>

@@ -74,7 +74,7 @@ internal sealed class RemoteToolStream(
         {
             respond(
                 await TraceAndRefuseAsync(
-                        new Refusal(ErrorCodes.PaymentRequired, "The provider's capability record has no payment terms. Discover the tool again.")
+                        new Refusal(ErrorCodes.PaymentRequired, "The provider's tool announcement has no payment terms. Discover the tool again.")
                     )
                     .ConfigureAwait(false)
             );
@@ -197,7 +197,7 @@ internal sealed class RemoteToolStream(
             new Refusal(
                 ErrorCodes.PaymentPending,
                 $"The stream was interrupted after {_tokenCount} tokens, and the amount charged is unknown. "
-                    + $"{Terms.MaxCost} stays reserved until the provider can be reached. {error?.Message}"
+                    + $"The maximum cost of {Terms.MaxCost} stays reserved until the provider can be reached. {error?.Message}"
             )
         );
         var (cost, receipt) = ((await PollPaymentOutcomeAsync(key, stopping).ConfigureAwait(false)).Cost, payment.Receipts.Highest);
@@ -246,7 +246,7 @@ internal sealed class RemoteToolStream(
                         Services.Store.Remove(provider);
                         return new Refusal(
                             ErrorCodes.PaymentRequired,
-                            "The provider requires a payment that its capability record does not list. Discover the tool again."
+                            "The provider requires a payment that it did not announce for this tool. Discover the tool again."
                         );
                     default:
                         // Either the requested vouchers are already in flight, or the frame is from a later protocol version.

@@ -56,7 +56,10 @@ internal sealed class StreamPayment(
         var first = tool.GetCost(_paidTokens);
         if (first.IsZero)
         {
-            return new Refusal(ErrorCodes.BudgetExceeded, $"One token costs more than the stream's maxCost of {terms.MaxCost}. Increase maxCost.");
+            return new Refusal(
+                ErrorCodes.BudgetExceeded,
+                $"A single token of output costs more than the stream's maxCost of {terms.MaxCost}. Increase maxCost."
+            );
         }
 
         var signed = await services

@@ -64,7 +64,7 @@ internal sealed partial class ToolInvokeHandler(
     public static byte[]? CheckAdmission(IDisposable? callScope, ResponseBudget responseBudget, string caller) =>
         callScope is null ? Refused(InboundToolCalls.ShuttingDown)
         : responseBudget.IsFullFor(caller)
-            ? Refused(ErrorCodes.RateLimited, "Too many large responses are still in flight. Read the pending responses, then try again.")
+            ? Refused(ErrorCodes.RateLimited, "Too many large responses are still being sent to you. Finish reading them, then try again.")
         : null;
 
     /// <summary>Serves <c>tool.invoke</c>.</summary>

@@ -142,7 +142,7 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
                 null,
                 new Refusal(
                     ErrorCodes.BridgeFailed,
-                    $"Tool '{definition.Name}' is blocked because the MCP server changed it after registration. "
+                    $"Tool '{definition.Name}' is blocked because the MCP server changed the tool's definition after it was registered. "
                         + $"Review the changes, then call bridge.registerMCPServer again to accept them. Changes: {changes}."
                 )
             );

@@ -100,7 +100,10 @@ internal sealed class McpServer(
                 {
                     return (
                         null,
-                        new Refusal(ErrorCodes.BridgeFailed, $"The MCP server is unavailable and will be retried after {_retryAt:O}. Last error: {_lastError}")
+                        new Refusal(
+                            ErrorCodes.BridgeFailed,
+                            $"The MCP server is unavailable. This peer will try to connect again after {_retryAt:O}. Last error: {_lastError}"
+                        )
                     );
                 }
 
@@ -195,7 +198,7 @@ internal sealed class McpServer(
     {
         var stderrNote = _handshake!.StderrTail is { Length: > 0 } stderr ? $" Last output: {spec.Redact(stderr)}" : "";
         return spec.Command is null
-            ? $"Still waiting for the MCP server at {spec.Label} to respond after {_handshake.Elapsed.TotalSeconds:0} s."
+            ? $"The MCP server at {spec.Label} has not responded after {_handshake.Elapsed.TotalSeconds:0} s. Still waiting."
             : $"The MCP server {spec.Label} is still starting after {_handshake.Elapsed.TotalSeconds:0} s. "
                 + $"The process is running and may be downloading dependencies.{stderrNote}";
     }

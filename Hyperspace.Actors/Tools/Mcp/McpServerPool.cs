@@ -85,7 +85,7 @@ internal sealed class McpServerPool(TimeProvider time, Action<string>? warn = nu
                     Message =
                         refusal.Code == ErrorCodes.BridgeStarting
                             ? "This tool's MCP server is still starting. Try again shortly."
-                            : "This tool's MCP server is unavailable. Try again in a minute. The provider's log has the details.",
+                            : "This tool's MCP server is unavailable. Try again in a minute. The details are in the log of the peer that offers the tool.",
                 }
             );
         }

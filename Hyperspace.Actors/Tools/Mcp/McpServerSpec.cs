@@ -51,7 +51,8 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
             ),
             _ when Args.Any(a => a.Length > 8192) || Env.Any(e => e.Key.Length is 0 or > 256 || e.Value.Length > 32768) => new Refusal(
                 ErrorCodes.TooLarge,
-                "Invalid args or env: expected at most 8192 characters per argument, 1 to 256 per variable name and at most 32768 per variable value."
+                "Invalid args or env. An argument can have at most 8192 characters. "
+                    + "An environment variable's name must have 1 to 256 characters, and its value at most 32768."
             ),
             { Command.Length: > 0, Headers.Count: > 0 } => new Refusal(ErrorCodes.InvalidParams, "A stdio server does not accept headers. Use env instead."),
             { Endpoint: not null } when Args.Count > 0 || Env.Count > 0 => new Refusal(
@@ -60,7 +61,7 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
             ),
             { Endpoint: not null } when Headers.Keys.FirstOrDefault(name => !IsValidHeader(name, Headers[name])) is { } bad => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid header '{bad}': the name or value is malformed, or the HTTP client sets this header itself."
+                $"Invalid header '{bad}'. Either its name or value is malformed, or the header is reserved for the HTTP client."
             ),
             { Command.Length: > 0 } or { Endpoint: not null } => null,
             _ => new Refusal(ErrorCodes.InvalidParams, "Invalid server url: expected stdio://COMMAND, http://… or https://…."),

@@ -59,7 +59,10 @@ internal sealed class InvocationRouter(PeerCluster cluster, InboundToolCalls cal
         {
             if (readCopy is not null && !await readCopy.WaitForVersionAsync(call.RegistryVersion, time, stop).ConfigureAwait(false))
             {
-                throw new RpcException(RpcStatus.Unavailable, "The process serving this call has not received the current tool registry yet. Try again.");
+                throw new RpcException(
+                    RpcStatus.Unavailable,
+                    "The cluster process that serves this call has not received the peer's latest list of tools yet. Try again."
+                );
             }
 
             status?.IncrementServedCalls();

@@ -38,13 +38,13 @@ public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, Ti
         await Task.WhenAny(_running, Task.Delay(StopTimeout, time)).ConfigureAwait(false);
         if (!_running.IsCompleted)
         {
-            warn($"The standby worker's tools did not stop within {StopTimeout.TotalSeconds:0} s.");
+            warn($"The tools running in this follower process did not stop within {StopTimeout.TotalSeconds:0} s.");
             return;
         }
 
         if (_running.Exception is { InnerException: { } failure })
         {
-            warn($"The standby worker's tools did not shut down cleanly: {failure.Message}");
+            warn($"The tools running in this follower process did not shut down cleanly: {failure.Message}");
         }
 
         _stop.Dispose();
@@ -67,7 +67,7 @@ public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, Ti
                     // Warn only on the third failure, because a failover may be in progress.
                     if (!_stop.IsCancellationRequested && ++_failures == 3)
                     {
-                        warn($"Could not connect to the leader at {address}, so this process runs no tools: {reason}");
+                        warn($"This process runs no tools because it could not connect to the leader at {address}. Reason: {reason}");
                     }
                 }
             }

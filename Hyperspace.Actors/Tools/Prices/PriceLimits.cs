@@ -28,7 +28,7 @@ internal static class PriceLimits
             (_, { } last) => (ErrorCodes.PriceChanged, $"The tool now costs {price}, but its last quoted or paid price was {last}."),
             _ => (ErrorCodes.PaymentRequired, $"The tool costs {price}, and the caller has not approved a price."),
         };
-        return new Refusal(code, $"{message} Nothing was paid. Pass a maxPrice that covers the price, or discover the tool before you call it.")
+        return new Refusal(code, $"{message} Nothing was paid. To approve the price, pass a maxPrice that covers it, or discover the tool before you call it.")
         {
             Data = new JsonObject { ["price"] = ToJson(price), ["limit"] = limit is null ? null : ToJson(limit.Value) }.ToJsonString(),
         };

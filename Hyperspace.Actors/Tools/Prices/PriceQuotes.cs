@@ -63,7 +63,11 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
         }
         catch (SqliteException e) when (SqliteFile.IsCorruption(e))
         {
-            log.Warning("Price quote file {0} is corrupt and will be recreated. Discover priced tools again before calling them. {1}", path, e.Message);
+            log.Warning(
+                "The file of saved tool prices, {0}, is corrupt and will be recreated. Discover paid tools again before calling them. Reason: {1}",
+                path,
+                e.Message
+            );
             SqliteFile.Delete(path);
             return new PriceQuotes(Shared.Open(path), log, capacity, share);
         }
@@ -80,7 +84,7 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
             }
             catch (SqliteException e)
             {
-                _log.Warning("Could not read the price quote for {0}; treating the tool as unquoted. {1}", toolId, e.Message);
+                _log.Warning("Could not read the saved price of tool {0}, so the price is treated as unknown. Reason: {1}", toolId, e.Message);
                 return null;
             }
         }

@@ -78,7 +78,8 @@ internal sealed partial record ToolRegistryState
         return total > ToolLimits.MaxTools
             ? ToolDecision.Refused(
                 ErrorCodes.TooLarge,
-                $"Registering this server would give the peer {total} tools; the maximum is {ToolLimits.MaxTools}. Select fewer tools in tools[]."
+                $"Registering this server would give the peer {total} tools; the maximum is {ToolLimits.MaxTools}. "
+                    + $"Select fewer tools in the \"tools\" parameter."
             )
             : new ToolDecision([.. removed, server, .. added], names, null) { Skipped = skipped };
     }

@@ -67,7 +67,8 @@ internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunn
             ? document.RootElement.ValidatePropertyNames(["type", "tool", .. tool.Settings]) ?? tool.Validate(document.RootElement)
             : new Refusal(
                 ErrorCodes.InvalidParams,
-                $"A builtin provider requires a \"tool\" property with one of these values: {string.Join(", ", _tools.Keys.Order(StringComparer.Ordinal))}."
+                $"A provider of type \"builtin\" requires a \"tool\" property with one of these values: "
+                    + $"{string.Join(", ", _tools.Keys.Order(StringComparer.Ordinal))}."
             );
     }
 

@@ -45,7 +45,10 @@ internal sealed class DocumentIndexCache(ToolFolders? allowedFolders = null, Beg
     /// <summary>Validates that the configuration specifies an existing folder. Returns a refusal, or null if it does.</summary>
     public static Refusal? Validate(JsonElement configuration) =>
         configuration.GetStringOrNull("folder") is not { Length: > 0 } folder
-            ? new Refusal(ErrorCodes.InvalidParams, "The configuration requires a \"folder\" that contains the documents.")
+            ? new Refusal(
+                ErrorCodes.InvalidParams,
+                "The tool's configuration requires a \"folder\" property with the path of the folder that contains the documents."
+            )
         : Directory.Exists(folder) ? null
         : new Refusal(ErrorCodes.InvalidParams, $"The folder '{folder}' does not exist. Create it or specify another folder.");
 
@@ -80,8 +83,8 @@ internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
     public LocalTool Local { get; } =
         new(
             "docs-search",
-            "Searches the documents (Markdown and text) in this machine's tool folder. "
-                + "Finds passages by their words and returns each passage with its file and line.",
+            "Searches the documents (Markdown and text) in the folder that this machine shares with the tool. "
+                + "Finds passages that contain the query's words and returns each passage with its file and line.",
             ["docs-search", "documents", "full-text"],
             ReadsFiles: true
         );

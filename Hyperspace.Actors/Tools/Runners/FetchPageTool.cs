@@ -42,8 +42,8 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
     public LocalTool Local { get; } =
         new(
             "web-fetch",
-            "Reads a web page and returns its title, its links and its text without menus or markup. Supports HTML, plain text and JSON. "
-                + "Pass an http or https url. maxCharacters limits the text (default: 20000).",
+            "Reads a web page and returns its title, links and text. Menus and markup are removed. Supports HTML, plain text and JSON. "
+                + "Pass an http or https url. Use maxCharacters to limit the length of the text (default: 20000).",
             ["web", "web-fetch", "fetch", "scraping"]
         );
 
@@ -172,7 +172,8 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
                 links = page.Links.Select(l => new { text = l.Text, url = l.Url }),
             }
         );
-        var truncationNote = cut == 0 ? null : $"Truncated: the page has {cut} more characters. Increase maxCharacters to get up to {MaxCharacters}.";
+        var truncationNote =
+            cut == 0 ? null : $"Truncated: the page has {cut} more characters. Increase maxCharacters to get more text (maximum: {MaxCharacters}).";
         return ToolRunResult.Success(
             $"{(page.Title.Length > 0 ? $"# {page.Title}\n\n" : "")}{shown}{(truncationNote is null ? "" : $"\n\n[{truncationNote}]")}",
             structured

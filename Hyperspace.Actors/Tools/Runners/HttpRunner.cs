@@ -51,7 +51,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
         return document.RootElement.ValidatePropertyNames(["type", "url", "headers"])
             ?? (
                 GetUrl(document.RootElement) is null
-                    ? new Refusal(ErrorCodes.InvalidParams, "An http provider requires a \"url\" that starts with http:// or https://.")
+                    ? new Refusal(ErrorCodes.InvalidParams, "A provider of type \"http\" requires a \"url\" that starts with http:// or https://.")
                     : null
             )
             ?? (
@@ -146,7 +146,8 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
         {
             var reason = encoding is null
                 ? UnknownCharset(type!)
-                : $"The endpoint returned {type!.MediaType}, which cannot be streamed as text. Register the tool without perTokens.";
+                : $"The endpoint returned {type!.MediaType}, which cannot be streamed as text. "
+                    + $"To turn off streaming, register the tool without perTokens.";
             yield return new ToolToken("", ErrorText.Format(ErrorCodes.ToolFailed, reason));
             yield break;
         }

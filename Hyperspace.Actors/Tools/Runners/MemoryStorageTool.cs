@@ -52,6 +52,6 @@ internal sealed class MemoryStorageTool(IReadOnlyActorRegistry registry, TimePro
             .ConfigureAwait(false);
         return reply is Refusal refusal
             ? ToolRunResult.Failure(refusal.Code, refusal.Message)
-            : ToolRunResult.Success($"Granted {peer} an additional {megabytes} MB for notes until {until:yyyy-MM-dd}.");
+            : ToolRunResult.Success($"Granted {peer} an additional {megabytes} MB of storage for notes. The grant expires on {until:yyyy-MM-dd}.");
     }
 }

@@ -141,7 +141,8 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         var names =
             string.Join("; ", omitted.Take(MaxListedOmissions)) + (omitted.Count > MaxListedOmissions ? $"; {omitted.Count - MaxListedOmissions} more" : "");
         var truncationNote =
-            $"The result exceeds the limit of {ToolLimits.MaxResultBytes} bytes or {MaxBlocks} blocks. Omitted: {names}. Request less data per call.";
+            $"The result exceeds the limit of {ToolLimits.MaxResultBytes} bytes or {MaxBlocks} content blocks. Request less data per call. "
+            + $"Omitted: {names}.";
         return run with { Content = appendNote ? $"{content}\n[{truncationNote}]" : content, Structured = structured, TruncationNote = truncationNote };
 
         bool TryReserve(int bytes)

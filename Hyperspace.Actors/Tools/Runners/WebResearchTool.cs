@@ -35,7 +35,8 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search) : IBuilt
     public LocalTool Local { get; } =
         new(
             "web-research",
-            "Finds information on the internet. Searches the web for a question and answers with passages from the best sources, each cited.",
+            "Finds information on the internet. Searches the web for a question and answers with passages from the best sources. "
+                + "Each passage cites its source.",
             ["web-research", "research", "search", "web"]
         );
 
@@ -108,7 +109,7 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search) : IBuilt
                 ToolRunResult.Failure(
                     ErrorCodes.ToolFailed,
                     $"The search request to {endpoint.Host} failed. "
-                        + $"{refusal!.Message} Check that this machine is online, or choose another search endpoint with --search-url."
+                        + $"Check that this machine is online, or choose another search endpoint with --search-url. Reason: {refusal!.Message}"
                 )
             );
         }

@@ -51,7 +51,7 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
                     credentials.Count == 0
                         ? PaymentProblem.Required(
                             $"'{route.Path}' streams its output and costs {definition.Price} per {definition.PerTokens} tokens. "
-                                + $"Respond to one of the payment challenges."
+                                + $"To pay, answer one of the payment challenges in this response."
                         )
                         : PaymentProblem.Malformed("The request must contain exactly one payment credential.")
                 );
@@ -82,7 +82,7 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
         {
             PayeeChannelView view when view.Deposit.Currency != definition.Price.Currency => CreateChallengeResponse(
                 route,
-                PaymentProblem.NotVerified("The channel's currency differs from the currency of the tool's price.")
+                PaymentProblem.NotVerified("The payment channel uses a different currency than the tool's price.")
             ),
             PayeeChannelView view when requestsContent => CreateStreamResponse(tool, request.Parameters, credential, view, cancellationToken),
             PayeeChannelView view => CreateReceiptResponse(credential, view),
@@ -118,7 +118,10 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
         // A payer with a peer id pays over RPC. Reject its channel here, so that a third party that has seen its vouchers cannot spend its balance.
         if (!view.PayerPeerId.Value.StartsWith(OnChainPayerPrefix, StringComparison.Ordinal))
         {
-            return new Refusal(ErrorCodes.ChannelRefused, "This channel is reserved for payments between peers. Open a separate channel for HTTP.");
+            return new Refusal(
+                ErrorCodes.ChannelRefused,
+                "This payment channel is reserved for calls over the peer-to-peer protocol. Open a separate channel to pay over HTTP."
+            );
         }
 
         var done = await AskChannelAsync(
@@ -211,7 +214,7 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
                         error = stopped.Refusal.ToErrorText();
                         break;
                     default:
-                        throw new InvalidOperationException("Unexpected event type in a metered stream that has no spending limit of its own.");
+                        throw new InvalidOperationException("The stream's payment meter produced an event of an unexpected type.");
                 }
             }
         }
@@ -242,7 +245,7 @@ internal sealed class SessionSeller(InboundToolCalls calls, SessionVerifier veri
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.Timeout, "The payment channel did not respond in time. Retry with the same credential.");
+            return new Refusal(ErrorCodes.Timeout, "The payment channel did not respond in time. Retry with the same payment credential.");
         }
     }
 }

@@ -50,7 +50,7 @@ internal sealed partial class ToolSeller(
             return SaleResponses.Refused(
                 new Refusal(
                     ErrorCodes.PaymentPending,
-                    "The stored result for this payment is temporarily unavailable. Retry with the same credential. Do not sign a new one."
+                    "The stored result of this paid call is temporarily unavailable. Retry with the same credential. Do not sign a new one."
                 )
             );
         }
@@ -84,7 +84,9 @@ internal sealed partial class ToolSeller(
         var definition = tool.Definition;
         if (definition.Price.IsZero || !verifier.Accepts(definition.Price.Currency))
         {
-            return SaleResponses.Refused(new Refusal(ErrorCodes.ToolNotFound, $"'{definition.Name}' is not sold over HTTP. Call it from a peer session."));
+            return SaleResponses.Refused(
+                new Refusal(ErrorCodes.ToolNotFound, $"'{definition.Name}' is not sold over HTTP. Call it from a Hyperspace peer instead.")
+            );
         }
 
         if (
@@ -113,7 +115,8 @@ internal sealed partial class ToolSeller(
             return SaleResponses.Refused(
                 new Refusal(
                     ErrorCodes.RateLimited,
-                    "Too many large responses are still in flight. Nothing was charged. Read the pending responses, then try again."
+                    "Too many large responses are still being sent. Nothing was charged. "
+                        + "Finish reading the responses to your earlier requests, then try again."
                 )
             );
         }
@@ -132,7 +135,7 @@ internal sealed partial class ToolSeller(
         return await AcceptChargeAsync(charge, definition.Name, fingerprint, request.IdempotencyKeys is [var key] ? key : null).ConfigureAwait(false) switch
         {
             { Value.WasRefunded: true } when results.Find(call, fingerprint).Outcome is null => CreateChallengeResponse(
-                PaymentProblem.NotVerified("This payment was refunded after a failed call and cannot be reused. Respond to a new payment challenge."),
+                PaymentProblem.NotVerified("This payment was refunded after a failed call and cannot be reused. To pay again, answer a new payment challenge."),
                 SaleResponses.CreateRefundHeader(charge)
             ),
             { Value: { } accepted } => await RunAsync(tool, request.Parameters, fingerprint, charge, accepted, cancellationToken).ConfigureAwait(false),
@@ -168,14 +171,18 @@ internal sealed partial class ToolSeller(
         var mpp = request.Authorization.Where(MppCredential.IsPayment).ToList();
         return (mpp, request.PaymentSignature, request.XPayment) switch
         {
-            ([], [], []) => (null, PaymentProblem.Required($"'{route.Path}' costs {route.Price}. Respond to one of the payment challenges.")),
+            ([], [], []) => (
+                null,
+                PaymentProblem.Required($"'{route.Path}' costs {route.Price}. To pay, answer one of the payment challenges in this response.")
+            ),
             ([var credential], [], []) => verifier.VerifyMpp(credential, route),
             ([], [var payment], []) => verifier.VerifyX402(payment, route),
             ([], [], [var payment]) => verifier.VerifyX402Version1(payment, route),
             _ => (
                 null,
                 PaymentProblem.Malformed(
-                    "The request contains more than one payment. Send exactly one Authorization: Payment, PAYMENT-SIGNATURE or X-PAYMENT header."
+                    "The request contains more than one payment. "
+                        + "Send exactly one of these headers: 'Authorization: Payment', 'PAYMENT-SIGNATURE' or 'X-PAYMENT'."
                 )
             ),
         };
@@ -201,7 +208,7 @@ internal sealed partial class ToolSeller(
         {
             return new Refusal(
                 ErrorCodes.PeerUnreachable,
-                "Could not check the payer's balance because the chain is unreachable. Nothing was charged. Try again."
+                "Could not check the payer's balance because the blockchain is unreachable. Nothing was charged. Try again."
             );
         }
         catch (AskTimeoutException)

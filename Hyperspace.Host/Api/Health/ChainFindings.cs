@@ -25,8 +25,8 @@ internal static class ChainFindings
             { Problem: { } problem } => Findings.Broken(
                 "chain",
                 problem,
-                $"Check that the chain's node is running and that rpcUrl for '{status.Chain}' in chains.json is correct. "
-                    + $"Payments on this chain cannot be settled until then."
+                $"Check that the blockchain node is running and that rpcUrl for '{status.Chain}' in chains.json is correct. "
+                    + $"Payments on this chain cannot be settled until the problem is fixed."
             ),
             { HasGas: false } => Findings.Warning(
                 "chain",
@@ -35,8 +35,8 @@ internal static class ChainFindings
             ),
             { HasTokens: false } => Findings.Warning(
                 "chain",
-                $"Wallet {address} has no payment tokens on {status.Chain}, so the peer can sell but not buy on that chain.",
-                $"To let this peer buy, send some of the token configured in chains.json to {address}."
+                $"Wallet {address} has no payment tokens on {status.Chain}. The peer can still receive payments on that chain, but cannot make any.",
+                $"To let this peer make payments, send tokens to {address}. Use the token that is configured in chains.json."
             ),
             _ => null,
         };

@@ -69,7 +69,7 @@ internal static class DirectoryFindings
                 "keys",
                 $"{directory} contains {present[0]}, but {keys.Except(present).First()} is missing.",
                 "Restore the missing key from a backup before you start the peer. "
-                    + "Otherwise the peer generates a new key, and everything that belongs to the old key is lost."
+                    + "Otherwise the peer generates a new key, and the identity or funds tied to the old key are lost."
             );
         }
 
@@ -98,9 +98,9 @@ internal static class DirectoryFindings
             "journals",
             $"Cannot use {path}: {damage}",
             HasDatabase(directory)
-                ? "Start the peer. It moves the file aside and rebuilds it from PostgreSQL."
-                : "Restore the data directory with 'hyperspace restore'. "
-                    + "If you have no backup, move the file away; the peer then starts without the file's data."
+                ? "Start the peer. The peer sets the damaged file aside and rebuilds its data from PostgreSQL."
+                : "Restore the data directory with 'hyperspace restore'. If you have no backup, move the damaged file out of the directory. "
+                    + "The peer then starts without that file's data."
         );
 
     /// <summary>Returns whether the peer of a data directory stores its state in PostgreSQL.</summary>

@@ -29,10 +29,10 @@ internal static class NetworkFindings
         return Findings.Broken(
             "clock",
             offsets.Count == 1
-                ? $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clock of the only connected peer, so the two peers reject each "
-                    + $"other's signed messages or treat them as stale."
-                : $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clocks of {offsets.Count} connected peers, so "
-                    + $"they reject this peer's signed messages or treat them as stale.",
+                ? $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clock of the only connected peer. "
+                    + $"As a result, the two peers reject each other's signed messages or treat them as stale."
+                : $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clocks of {offsets.Count} connected peers. "
+                    + $"As a result, those peers reject this peer's signed messages or treat the messages as stale.",
             "Enable network time synchronization (on Linux: 'timedatectl set-ntp true'), then restart the peer."
         );
     }
@@ -46,14 +46,14 @@ internal static class NetworkFindings
         var port = address.GetValue("tcp") ?? "?";
         var isApi = port == PeerOptions.DefaultApiPort.ToString(CultureInfo.InvariantCulture);
         var portRemedy = isApi
-            ? $"{port} is the default port of the local API, which does not accept peer connections. "
-                + $"Run 'hyperspace status' on the other peer, and use the address shown under 'listen'. Its port is usually {PeerOptions.DefaultPort}."
+            ? $"{port} is the default port of the local API, which does not accept peer connections. Run 'hyperspace status' on the other peer, "
+                + $"and use the address shown under 'listen'. Peers usually listen on port {PeerOptions.DefaultPort}."
             : $"Run 'hyperspace status' on the other peer, and use the port shown under 'listen' (default: {PeerOptions.DefaultPort}).";
         var (reason, remedy) = failure.Kind switch
         {
             DialFailureKind.ConnectionRefused => (
                 $"nothing is listening on port {port}",
-                isApi ? portRemedy : $"Start that peer if it is not running. {portRemedy}"
+                isApi ? portRemedy : $"Start the bootstrap peer if it is not running. {portRemedy}"
             ),
             DialFailureKind.NotLibp2p => ($"the service on port {port} is not a libp2p peer", portRemedy),
             DialFailureKind.TimedOut => (
@@ -63,7 +63,8 @@ internal static class NetworkFindings
             DialFailureKind.HostNotFound => ("the host name does not resolve", "Correct the host name, or check this machine's DNS configuration."),
             DialFailureKind.PeerIdMismatch => (
                 $"a different peer ({failure.ActualPeer}) is listening at that address",
-                $"Ask the operator whether the peer ID has changed, for example after a reinstall. If so, use /p2p/{failure.ActualPeer} in the address."
+                $"Ask the other peer's operator whether its peer ID has changed, for example after a reinstall. "
+                    + $"If so, use /p2p/{failure.ActualPeer} in the address."
             ),
             _ => (failure.Reason.TrimEnd('.'), "Run 'hyperspace status' on the other peer, and use the address shown under 'listen'."),
         };
@@ -105,7 +106,7 @@ internal static class NetworkFindings
                 "bootstrap",
                 "This peer has no connections and no bootstrap address.",
                 "Run 'hyperspace status' on another peer, and note the address shown under 'listen'. "
-                    + "Then run 'hyperspace connect' with that address on this peer. On a local network, you can instead start both peers with --mdns."
+                    + "Then, on this peer, run 'hyperspace connect' with that address. On a local network, you can instead start both peers with --mdns."
             );
         }
     }
@@ -134,8 +135,8 @@ internal static class NetworkFindings
             )
             : Findings.Broken(
                 "reach",
-                $"{Problem}, and none of its relays has accepted a reservation.",
-                "Check that the --relay addresses are correct and that those peers run with --profile relay."
+                $"{Problem}. In addition, none of the configured relays has accepted a reservation.",
+                "Check that the --relay addresses are correct and that the peers at those addresses run with --profile relay."
             );
     }
 

@@ -65,7 +65,7 @@ internal sealed class PeerDiagnosis(
             { NeedsCredentials: true } => Findings.Broken(
                 "mcp",
                 $"MCP server '{server.Name}' rejected the configured credentials. The token has probably expired.",
-                "Run 'hyperspace tools import' again with a new token in --header or --env and the same --tool options."
+                "Run 'hyperspace tools import' again with a new token in --header or --env. Keep the same --tool options as before."
             ),
             { Problem: { } problem } => Findings.Broken(
                 "mcp",
@@ -76,7 +76,8 @@ internal sealed class PeerDiagnosis(
             { StartingFor: { } since } when since > SlowStartThreshold => Findings.Warning(
                 "mcp",
                 $"MCP server '{server.Name}' has been starting for {since.TotalSeconds:0} s.",
-                "Wait if npx or uvx is downloading the server for the first time. Otherwise, run the server's command manually to see why it is blocked."
+                "If npx or uvx is downloading the server for the first time, wait for the download to finish. "
+                    + "Otherwise, run the server's command manually to see why the server does not start."
             ),
             _ => null,
         };
@@ -90,7 +91,7 @@ internal sealed class PeerDiagnosis(
             ? Findings.Broken(
                 "parts",
                 problem,
-                "Close any program that has the database open, and check that the disk works or that PostgreSQL is running. "
+                "Close any program that has the database open. Check that the disk works and, if you use PostgreSQL, that it is running. "
                     + "The peer then recovers automatically."
             )
             : Findings.Broken("parts", problem, "Check the log with 'hyperspace logs'. If the problem lasts more than a minute, restart the peer.");

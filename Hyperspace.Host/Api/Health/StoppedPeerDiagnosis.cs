@@ -56,8 +56,8 @@ internal sealed class StoppedPeerDiagnosis(
                     Findings.Broken(
                         "peer",
                         $"A peer has locked {dataDirectory} but is not responding. The peer is starting, stopping or hung.",
-                        "Wait a moment and try again. If the problem persists, check 'hyperspace logs', then terminate the process to release the "
-                            + "directory."
+                        "Wait a moment and try again. If the problem persists, check 'hyperspace logs', then terminate the peer's process to unlock "
+                            + "the data directory."
                     ),
                 ]
             );

@@ -25,7 +25,9 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry)
         }
         catch (AskTimeoutException)
         {
-            throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.Timeout, "The request timed out inside the peer. Try again, or check the peer's log."));
+            throw JsonRpcException.FromRefusal(
+                new Refusal(ErrorCodes.Timeout, "A component of the peer did not respond to the request in time. Try again, or check the peer's log.")
+            );
         }
 
         return reply switch

@@ -138,7 +138,7 @@ internal static class LedgerMethods
     private static string ParseCounterparty(string text, PeerId self) =>
         PeerIdParameter.Normalize(text, "peer") is var peer && peer != self.ToString()
             ? peer
-            : throw JsonRpcException.BadParams("'peer' is this peer's own id. Pass the counterparty's peer id.");
+            : throw JsonRpcException.BadParams("The 'peer' parameter is this peer's own id. Pass the id of the counterparty instead.");
 
     private static long ParseCursor(string? after) =>
         after is null ? 0

@@ -141,8 +141,8 @@ internal static class ToolMethods
                         registered.Available,
                         registered.Available is null
                             ? null
-                            : "No tools were offered. Call again with a \"tools\" list that names the tools that other peers may run. "
-                                + "You can also pass \"tools\":[\"*\"] to offer all of them."
+                            : "No tools were offered. Call this method again, and set \"tools\" to the names of the tools that other peers may "
+                                + "run. You can also pass \"tools\":[\"*\"] to offer all of them."
                     );
                 }
             ),

@@ -24,8 +24,8 @@ internal static class BackgroundCommands
                     // A follower forwards API calls to the leader, so node.stop would stop the leader.
                     var process = await File.ReadAllTextAsync(standby, cancellationToken);
                     throw new CommandException(
-                        $"The process on {data} is a follower in a cluster, so this command would stop the leader instead. "
-                            + $"To stop the follower, terminate process {process}."
+                        $"The process that uses {data} is a follower in a cluster. "
+                            + $"It would forward this command to the leader, which would then stop. To stop the follower, terminate process {process}."
                     );
                 }
 

@@ -74,7 +74,7 @@ internal static class Backup
         }
         catch (SqliteException e)
         {
-            throw new CommandException($"Cannot read a database in {dataDirectory}: {e.Message} Run 'hyperspace doctor' to identify the database.");
+            throw new CommandException($"Cannot read a database in {dataDirectory}. Run 'hyperspace doctor' to identify the database. Reason: {e.Message}");
         }
         finally
         {
@@ -108,7 +108,7 @@ internal static class Backup
 
             if (!File.Exists(Path.Combine(target.StagingFolder, IdentityStore.KeyFile)) || GetPeerId(target.StagingFolder) != manifest.PeerId)
             {
-                throw new CommandException("The keys in the backup do not match the peer ID in its manifest. Use another backup.");
+                throw new CommandException("The keys in the backup do not match the peer ID in the backup's manifest. Use another backup.");
             }
 
             target.Commit();

@@ -20,7 +20,8 @@ internal static class BackupCommands
     {
         var file = new Argument<string>("FILE")
         {
-            Description = "The archive to create; must not exist. Use - to write to standard output, for example to pipe into an encryption tool.",
+            Description =
+                "The archive file to create. The file must not exist yet. Use - to write to standard output, for example to pipe into an encryption tool.",
         };
         return new Command("backup", "Back up the peer's keys, settings and databases to one file. The peer can keep running.") { file }.WithHandler(
             async (parsed, cancellationToken) =>
@@ -85,8 +86,8 @@ internal static class BackupCommands
                         parsed,
                         manifest,
                         source,
-                        $"Restored {manifest.PeerId} to {data} from the backup of {manifest.CreatedAt:u}. Before you start it, make sure that the "
-                            + $"original peer is not running anywhere else: two peers with the same keys spend the same funds."
+                        $"Restored {manifest.PeerId} to {data} from the backup made at {manifest.CreatedAt:u}. Before you start the restored peer, "
+                            + $"make sure that the original peer is not running anywhere else. Two peers with the same keys would spend the same funds."
                     );
                     return 0;
                 }

@@ -18,8 +18,8 @@ internal static class AkkaCommand
     private static Command Allow()
     {
         var name = new Argument<string>("NAME") { Description = "A name for the actor system." };
-        var file = new Argument<string>("FILE") { Description = "The PKCS #12 key file to create; must not exist." };
-        return new Command("allow", "Grant an actor system access and create its key.") { name, file }.WithHandler(
+        var file = new Argument<string>("FILE") { Description = "The PKCS #12 key file to create. The file must not exist yet." };
+        return new Command("allow", "Grant an Akka.NET actor system access to this peer, and create a key for that system.") { name, file }.WithHandler(
             (parsed, _) =>
             {
                 var (client, target) = (parsed.GetValue(name)!, parsed.GetValue(file)!);
@@ -37,7 +37,7 @@ internal static class AkkaCommand
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
                     clients.Revoke(client);
-                    throw new CommandException($"Cannot write the key file: {e.Message} '{client}' was not granted access. Specify another file.");
+                    throw new CommandException($"Cannot write the key file, so '{client}' was not granted access. Specify another file. Reason: {e.Message}");
                 }
 
                 PrintResult(

@@ -29,14 +29,14 @@ internal static class ChannelCommands
         var currency = new Option<string>("--currency") { Description = "The channel's currency.", DefaultValueFactory = _ => "USDC" };
         var chain = new Option<int?>("--chain")
         {
-            Description = "The EIP-155 ID of the chain whose escrow holds the deposit (default: none, the channel runs on credit).",
+            Description = "The EIP-155 ID of the blockchain on which the deposit is held in escrow. Without this option, the channel runs on credit.",
         };
         var id = new Argument<string>("CHANNEL") { Description = "The channel ID, as shown by 'hyperspace channel list'." };
         var amount = CreateAmountArgument("AMOUNT", "The amount, such as 0.003.");
         var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };
         var requestId = new Option<string?>("--request-id")
         {
-            Description = "An idempotency key for the payment. Repeating a request ID never charges twice (default: a new ID).",
+            Description = "An ID that makes the payment safe to retry. A payment that is repeated with the same ID is charged only once (default: a new ID).",
         };
         return new Command("channel", "Manage payment channels.")
         {

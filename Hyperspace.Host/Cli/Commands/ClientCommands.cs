@@ -110,12 +110,19 @@ internal static class ClientCommands
     {
         var tool = new Argument<string>("TOOL") { Description = "The tool ID, as shown by 'hyperspace discover'." };
         var parameters = new Argument<JsonObject>("JSON") { Description = "The tool's parameters, as a JSON object.", CustomParser = ParseObject };
-        var session = new Option<string?>("--session") { Description = "The session that pays for the call (default: a temporary session with --budget)." };
-        var budget = new Option<string>("--budget") { Description = "The budget of the temporary session, in USDC.", DefaultValueFactory = _ => "0.1" };
+        var session = new Option<string?>("--session")
+        {
+            Description = "The session that pays for the call (default: a temporary session whose budget is set by --budget).",
+        };
+        var budget = new Option<string>("--budget")
+        {
+            Description = "The budget, in USDC, of the temporary session that pays for the call when --session is omitted.",
+            DefaultValueFactory = _ => "0.1",
+        };
         budget.Validators.Add(r => ValidateAmount(r, r.GetValueOrDefault<string>()));
         var maxPrice = new Option<string?>("--max-price")
         {
-            Description = "The maximum price of the call (default: the price last shown by 'hyperspace discover' or paid by the last call).",
+            Description = "The maximum price of the call (default: the price that you last paid for the tool or saw in 'hyperspace discover').",
         };
         maxPrice.Validators.Add(r => ValidateAmount(r, r.GetValueOrDefault<string>()));
         var key = new Option<string?>("--idempotency-key")

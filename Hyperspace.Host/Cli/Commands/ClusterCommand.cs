@@ -17,12 +17,20 @@ internal static class ClusterCommand
     private const string Pipe = "-";
 
     public static Command Create() =>
-        new("cluster", "Manage a multi-process peer with failover. Start each process with --cluster and --database.") { Export(), Import(), Status() };
+        new("cluster", "Manage a peer that runs as several processes for failover. Start each process with --cluster and --database.")
+        {
+            Export(),
+            Import(),
+            Status(),
+        };
 
     private static Command Export()
     {
-        var file = new Argument<string>("FILE") { Description = "The file to create; must not exist. Use - to write to standard output." };
-        return new Command("export", "Export the keys that another process of this peer needs. The peer can keep running.") { file }.WithHandler(
+        var file = new Argument<string>("FILE") { Description = "The file to create. The file must not exist yet. Use - to write to standard output." };
+        return new Command("export", "Export this peer's keys so that another process can run the same peer. The peer can keep running during the export.")
+        {
+            file,
+        }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
@@ -30,7 +38,7 @@ internal static class ClusterCommand
                 {
                     throw new CommandException(
                         $"This peer's journals are still stored in {data}, so another process would start without them. "
-                            + $"First start the peer here with --database and --cluster to migrate the journals to the database."
+                            + $"First start the peer here with --database and --cluster. That migrates the journals to the database."
                     );
                 }
 
@@ -52,7 +60,7 @@ internal static class ClusterCommand
                 PrintResult(
                     parsed,
                     keys,
-                    $"Exported the keys of {keys.PeerId} to {target}. The file gives access to the peer's funds. Delete it after the import."
+                    $"Exported the keys of {keys.PeerId} to {target}. The file gives access to the peer's funds. Delete the file after you import it."
                 );
                 return 0;
             }
@@ -62,7 +70,10 @@ internal static class ClusterCommand
     private static Command Import()
     {
         var file = new Argument<string>("FILE") { Description = "A file created by 'hyperspace cluster export'. Use - to read from standard input." };
-        return new Command("import", "Create a data directory for another process of a peer from exported keys.") { file }.WithHandler(
+        return new Command("import", "Create a data directory from a peer's exported keys, so that another process can run the same peer.")
+        {
+            file,
+        }.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var (data, source) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
@@ -99,7 +110,10 @@ internal static class ClusterCommand
         database.Url.Description =
             "The peer's PostgreSQL database, as postgres://USER:PASSWORD@HOST/NAME (default: from config.json). [env: HYPERSPACE_DATABASE]";
         database.Cluster.Description = "The name of the peer's cluster (default: from config.json). [env: HYPERSPACE_CLUSTER]";
-        return new Command("status", "List the peer's processes with their states and call counts. Exits with code 1 if there is no responsive leader.")
+        return new Command(
+            "status",
+            "List the peer's processes with their states and call counts. Exits with code 1 if the cluster has no leader or the leader is not responding."
+        )
         {
             database.Url,
             database.Cluster,

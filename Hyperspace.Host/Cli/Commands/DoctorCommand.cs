@@ -24,7 +24,7 @@ internal static class DoctorCommand
         var command = new Command(
             "doctor",
             "Diagnose problems and suggest fixes. The peer can be running or stopped. "
-                + "For a peer that fails to start, pass the same options as to 'start' (default: the options of the last start)."
+                + "If the peer fails to start, pass the same options that you passed to 'start'. By default, the options of the last start are used."
         );
         foreach (var option in options.All)
         {

@@ -39,7 +39,9 @@ internal static class FetchCommand
         };
         var key = new Option<string?>("--idempotency-key")
         {
-            Description = "A key that identifies the request. If the outcome is unknown, retry with the same key to resend the same payment (default: none).",
+            Description =
+                "A key that identifies the request (default: none). If the outcome is unknown, retry with the same key. "
+                + "The retry resends the original payment instead of making a new one.",
         };
         var timeout = new Option<int>("--timeout-ms") { Description = "The response timeout, in milliseconds.", DefaultValueFactory = _ => 30_000 };
         var folder = ResultFiles.CreateOutOption();

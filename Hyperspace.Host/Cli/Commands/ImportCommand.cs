@@ -19,7 +19,9 @@ internal static partial class ImportCommand
     {
         var from = new Option<string?>("--from")
         {
-            Description = "A transcript, a file of OTLP traces in JSON, or a folder of such files (default: the transcripts of Claude Code and Codex).",
+            Description =
+                "The source of the runs: an agent's transcript, a JSON file of OTLP traces, or a folder of such files (default: the transcripts of "
+                + "Claude Code and Codex).",
         };
         var taskType = new Option<string?>("--task-type")
         {

@@ -25,11 +25,15 @@ internal static class LearningCommands
     {
         var query = new Argument<string?>("QUERY")
         {
-            Description = "A task description to match (default: list all task types).",
+            Description = "A task description. Only task types that match it are listed (default: list all task types).",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var limit = CreateLimitOption(20);
-        return new Command("task-types", "List the task types that this peer or its neighbors follow.") { query, limit }.WithApiCall(
+        return new Command("task-types", "List the task types that this peer or its neighboring peers follow, that is, subscribe to.")
+        {
+            query,
+            limit,
+        }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync("learning.taskTypes", new JsonObject { ["query"] = parsed.GetValue(query), ["limit"] = parsed.GetValue(limit) }, ct),
             result => Print.Table(result, ["taskType", "followed", "peers", "score"])
@@ -48,7 +52,7 @@ internal static class LearningCommands
     private static Command Trajectories()
     {
         var taskType = CreateTaskTypeArgument();
-        var input = new Option<string?>("--input") { Description = "A task input; runs with the most similar input are listed first (default: none)." };
+        var input = new Option<string?>("--input") { Description = "The input of a task. Runs with the most similar input are listed first (default: none)." };
         var limit = CreateLimitOption(20);
         return new Command("trajectories", "List the best runs recorded for a task type.") { taskType, input, limit }.WithApiCall(
             (parsed, client, ct) =>
@@ -69,8 +73,11 @@ internal static class LearningCommands
     private static Command Trajectory()
     {
         var taskType = CreateTaskTypeArgument();
-        var id = new Argument<string>("ID") { Description = "The trajectory ID, as shown by 'hyperspace trajectories'." };
-        var full = new Option<bool>("--full") { Description = "Fetch the full text of truncated fields from the run's author or a neighbor." };
+        var id = new Argument<string>("ID") { Description = "The run's trajectory ID, as shown by 'hyperspace trajectories'." };
+        var full = new Option<bool>("--full")
+        {
+            Description = "Show truncated fields in full. The full text is fetched from the peer that recorded the run or from a neighboring peer.",
+        };
         return new Command("trajectory", "Show a run and its steps.") { taskType, id, full }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
@@ -91,7 +98,11 @@ internal static class LearningCommands
     {
         var taskType = CreateTaskTypeArgument();
         var limit = CreateLimitOption(10);
-        return new Command("curriculum", "Suggest goals to practice next. Prefers goals that succeed only sometimes.") { taskType, limit }.WithApiCall(
+        return new Command("curriculum", "Suggest task inputs to practice next. Prefers inputs on which agents succeed only some of the time.")
+        {
+            taskType,
+            limit,
+        }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "selfImproving.curriculum",
@@ -107,8 +118,11 @@ internal static class LearningCommands
         var taskType = CreateTaskTypeArgument();
         var input = new Argument<string?>("INPUT") { Description = "The input of the upcoming task.", Arity = ArgumentArity.ZeroOrOne };
         var limit = new Option<int>("--limit") { Description = "The maximum number of lessons.", DefaultValueFactory = _ => 8 };
-        var tokens = new Option<int?>("--tokens") { Description = "The maximum number of tokens, counted with the o200k tokenizer (default: no limit)." };
-        var session = new Option<string?>("--session") { Description = "The session that the run will be recorded with (default: none)." };
+        var tokens = new Option<int?>("--tokens")
+        {
+            Description = "The maximum size of the lessons and examples, in tokens of the o200k tokenizer (default: no limit).",
+        };
+        var session = new Option<string?>("--session") { Description = "The session that you will specify when you record the upcoming run (default: none)." };
         return new Command("context", "Show lessons and examples for the next run. Include the printed contextId when you record that run.")
         {
             taskType,
@@ -163,7 +177,7 @@ internal static class LearningCommands
                 Print.Table(result["replacements"], ["field", "kind", "count"]);
                 Console.Out.WriteLine(
                     $"Dry run: {result["bytes"]} bytes would be "
-                        + $"shared{(result["bodyByHash"]!.GetValue<bool>() ? ", with the full text sent only to peers that fetch it by hash" : "")}. "
+                        + $"shared{(result["bodyByHash"]!.GetValue<bool>() ? ". The full text would be sent only to peers that request it by its hash" : "")}. "
                         + $"Nothing was recorded."
                 );
             }

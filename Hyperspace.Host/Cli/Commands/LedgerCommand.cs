@@ -17,8 +17,8 @@ internal static class LedgerCommand
             CloseRound(),
             Credit(),
             CreditLimit(),
-            CreateRecordPaymentCommand("received", "Record a payment received from another peer outside of payment channels."),
-            CreateRecordPaymentCommand("paid", "Record a payment made to another peer outside of payment channels."),
+            CreateRecordPaymentCommand("received", "Record a payment that another peer made to this peer without using a payment channel."),
+            CreateRecordPaymentCommand("paid", "Record a payment that this peer made to another peer without using a payment channel."),
         };
 
     private static Command Balances()
@@ -87,8 +87,14 @@ internal static class LedgerCommand
 
     private static Command Settlements()
     {
-        var round = new Option<string?>("--round") { Description = "Only show this round, such as 20261123T075000Z (default: the newest rounds)." };
-        return new Command("settlements", "Show the settlement rounds of this peer and other peers, and whether they agree.") { round }.WithApiCall(
+        var round = new Option<string?>("--round") { Description = "Only show this settlement round, such as 20261123T075000Z (default: the newest rounds)." };
+        return new Command(
+            "settlements",
+            "Show the net debts that this peer and other peers reported for each settlement round, and whether the reports agree."
+        )
+        {
+            round,
+        }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("ledger.settlements", new JsonObject { ["round"] = parsed.GetValue(round) }, ct),
             result =>
             {
@@ -103,7 +109,7 @@ internal static class LedgerCommand
     }
 
     private static Command CloseRound() =>
-        new Command("close-round", "Close the current settlement round now and publish it.").WithApiCall(
+        new Command("close-round", "Close the current settlement round now, and publish the round's net debts to other peers.").WithApiCall(
             (_, client, ct) => client.CallAsync("ledger.closeRound", null, ct),
             result => PrintSettlement(result!)
         );
@@ -122,7 +128,7 @@ internal static class LedgerCommand
         var (peer, currency) = (CreatePeerArgument(), CreateCurrencyOption());
         var limit = new Argument<string?>("LIMIT")
         {
-            Description = "The maximum amount that the peer may owe, such as 25 (default: the value of 'start --max-credit').",
+            Description = "The maximum amount that the other peer may owe this peer, such as 25 (default: the value of 'start --max-credit').",
             Arity = ArgumentArity.ZeroOrOne,
         };
         limit.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string?>()));
@@ -149,7 +155,7 @@ internal static class LedgerCommand
         amount.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         var reference = new Option<string?>("--reference")
         {
-            Description = "A unique reference for the payment. A repeated reference is not counted twice (default: none).",
+            Description = "A unique reference for the payment. A payment that is recorded again with the same reference is counted only once (default: none).",
         };
         var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };
         return new Command(direction, description) { peer, amount, currency, reference, memo }.WithApiCall(

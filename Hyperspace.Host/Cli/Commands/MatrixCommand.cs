@@ -8,7 +8,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class MatrixCommand
 {
     public static Command Create() =>
-        new("matrix", "Rank tools and agents by past results, and vote on them. Also publishes this peer's own skills and agents.")
+        new("matrix", "Rank tools and agents by past results, vote on them, and publish this peer's own skills and agents.")
         {
             Search(),
             Feedback(),
@@ -44,7 +44,7 @@ internal static class MatrixCommand
 
     private static Command Feedback()
     {
-        var id = new Argument<string>("ID") { Description = "The capability ID, as shown by 'hyperspace matrix search'." };
+        var id = new Argument<string>("ID") { Description = "The ID of the tool, skill or agent, as shown by 'hyperspace matrix search'." };
         var query = new Argument<string>("QUERY") { Description = "The query that returned the result." };
         var vote = new Argument<string>("VOTE") { Description = "The vote: up or down." };
         vote.AcceptOnlyFromAmong("up", "down");
@@ -109,5 +109,5 @@ internal static class MatrixCommand
     }
 
     private static Argument<string> CreateNameArgument() =>
-        new("NAME") { Description = "The capability name: 1 to 128 letters, digits, underscores, dots and hyphens." };
+        new("NAME") { Description = "The name of the skill or agent: 1 to 128 letters, digits, underscores, dots and hyphens." };
 }

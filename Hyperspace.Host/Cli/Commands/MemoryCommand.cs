@@ -148,7 +148,7 @@ internal static class MemoryCommand
     }
 
     private static Command Status() =>
-        new Command("status", "Show this peer's note storage and the number of peers that host the network's memory.").WithApiCall(
+        new Command("status", "Show the storage that notes use on this peer, and the number of peers that store notes for the network.").WithApiCall(
             (_, client, ct) => client.CallAsync("memory.status", null, ct),
             Print.Fields
         );

@@ -20,7 +20,7 @@ internal static class PlaybookCommand
 
     /// <summary>The message that is printed for an empty playbook.</summary>
     internal const string EmptyPlaybookMessage =
-        "The playbook is empty. Record runs of this task type with 'hyperspace record', or follow it with 'hyperspace follow'.";
+        "The playbook is empty. Record runs of this task type with 'hyperspace record', or receive other peers' runs with 'hyperspace follow'.";
 
     /// <summary>Formats playbook entries as <c>[id] helpful=N harmful=N :: text</c> lines under <c>## SECTION</c> headings, for people and models.</summary>
     internal static string FormatBullets(JsonArray bullets)

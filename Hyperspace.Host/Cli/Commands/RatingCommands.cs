@@ -35,10 +35,11 @@ internal static class RatingCommands
         });
         var peer = new Option<string?>("--peer") { Description = "Rate the peer with this ID." };
         var session = new Option<string?>("--session") { Description = "Rate the peers that were paid in this session." };
-        var request = new Option<string?>("--request") { Description = "Rate the provider of the paid call whose receipt has this request ID." };
+        var request = new Option<string?>("--request") { Description = "The request ID on the receipt of a paid call. Rates the peer that served that call." };
         var command = new Command(
             "rate",
-            "Rate a peer's service. Requires one of --peer, --session or --request. Ratings backed by a payment receipt are shared with other peers."
+            "Rate a peer's service. Requires one of --peer, --session or --request. "
+                + "A rating is shared with other peers if you have a payment receipt for the service."
         )
         {
             value,

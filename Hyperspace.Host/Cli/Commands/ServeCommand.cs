@@ -41,7 +41,10 @@ internal static class ServeCommand
                 );
             }
         });
-        var price = new Option<string>("--price") { Description = "The price per task, in USDC (default: free for a new task type)." };
+        var price = new Option<string>("--price")
+        {
+            Description = "The price per task, in USDC. Without this option, a task type that you serve for the first time is free.",
+        };
         price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         var description = new Option<string>("--description")
         {

@@ -73,7 +73,8 @@ internal static class StartCommand
                     if (peerOptions.Database?.Cluster is null)
                     {
                         throw new CommandException(
-                            "Another process is now running this peer. To enable failover between the processes, start both with --cluster NAME."
+                            "Another process is now running this peer. "
+                                + "To enable failover between that process and this one, start both with --cluster NAME."
                         );
                     }
                 }
@@ -87,8 +88,8 @@ internal static class StartCommand
         if (options.Read(parsed).Options.Database?.Cluster is not null)
         {
             throw CommandException.Usage(
-                "--detach cannot be combined with --cluster, because it waits until the peer is ready and a follower may wait for days. "
-                    + "Use a service manager instead."
+                "--detach cannot be combined with --cluster. --detach waits until the process is ready, but a follower in a cluster may wait for "
+                    + "days before it becomes the leader. Use a service manager instead."
             );
         }
 

@@ -23,12 +23,14 @@ internal static class TaskCommand
         var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
         var type = new Option<string?>("--type")
         {
-            Description = "The task type that a worker must serve, such as research (default: without --plan, the agent that best matches the task).",
+            Description =
+                "The task type, such as research. Only agents that serve this type can get the task. "
+                + "Without this option or --plan, the task goes to the agent that matches it best.",
         };
         var plan = new Option<FileInfo?>("--plan") { Description = "A JSON file with the steps of a plan (default: none)." };
         var budget = new Option<string?>("--budget")
         {
-            Description = "The maximum cost, in USDC (default: the session's remaining budget, or 0 without --session).",
+            Description = "The maximum cost, in USDC. The default is the session's remaining budget if you pass --session, and 0 otherwise.",
         };
         budget.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         var session = new Option<string?>("--session") { Description = "The session that pays for the task (default: none)." };

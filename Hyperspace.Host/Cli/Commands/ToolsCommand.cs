@@ -39,7 +39,10 @@ internal static class ToolsCommand
         };
         var header = CreateKeyValueOption("--header", ':', "A header to send with each request, such as 'Authorization: Bearer …'. Can be repeated.");
         var builtin = new Option<string?>("--builtin") { Description = ApiHelp.For<ToolProvider>(nameof(ToolProvider.Tool)) };
-        var folder = new Option<DirectoryInfo?>("--folder") { Description = "With --builtin, the folder whose files callers may read (default: none)." };
+        var folder = new Option<DirectoryInfo?>("--folder")
+        {
+            Description = "The folder whose files callers may read through the built-in tool. Applies only with --builtin (default: none).",
+        };
         var schema = new Option<FileInfo?>("--schema") { Description = "A file with the JSON Schema of the tool's parameters (default: accept any object)." };
         var tokens = new Option<int>("--per-tokens") { Description = ApiHelp.For<ToolRegister>(nameof(ToolRegister.PerTokens)) };
         var (price, tags) = (CreatePriceOption(), CreateCapabilityOption());
@@ -102,7 +105,7 @@ internal static class ToolsCommand
             CreateNameArgument(),
             new Argument<string>("PRICE")
             {
-                Description = "The new price, in the tool's existing unit (per call or per number of tokens). Use 0 to make the tool free.",
+                Description = "The new price. The unit stays the same: per call or per a fixed number of tokens. Use 0 to make the tool free.",
             }
         );
         price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
@@ -130,13 +133,14 @@ internal static class ToolsCommand
         var server = new Argument<string[]>("SERVER")
         {
             Description =
-                "The MCP server's URL, or -- followed by the command that starts the server, such as -- npx -y @modelcontextprotocol/server-everything.",
+                "The MCP server's URL, or the command that starts the server. "
+                + "Put -- before a command, as in: -- npx -y @modelcontextprotocol/server-everything.",
             Arity = ArgumentArity.OneOrMore,
         };
         var tool = new Option<string[]>("--tool")
         {
             Description =
-                "The name of a server tool to offer to other peers. Can be repeated. "
+                "The name of one of the MCP server's tools to offer to other peers. Can be repeated. "
                 + "'*' offers all tools, including tools that write or delete data. Omit this option to list the available tools.",
             DefaultValueFactory = _ => [],
         };
@@ -148,10 +152,12 @@ internal static class ToolsCommand
         );
         var stateless = new Option<bool>("--stateless")
         {
-            Description = "Declare that the server command has no state between calls, so that this peer's follower processes can also run it.",
+            Description =
+                "Declare that the MCP server keeps no state between calls. "
+                + "Each follower process in this peer's cluster can then run its own instance of the server.",
         };
         var (price, tags) = (CreatePriceOption(), CreateCapabilityOption());
-        return new Command("import", "Offer tools from an MCP server. Importing the same server again replaces the previous selection.")
+        return new Command("import", "Offer tools from an MCP server. Importing the same server again replaces the tools that you selected before.")
         {
             server,
             tool,
@@ -203,7 +209,7 @@ internal static class ToolsCommand
 
         foreach (var withdrawn in result["withdrawn"]!.AsArray())
         {
-            Console.Out.WriteLine($"Removed {withdrawn}. To keep offering it, import again and include it with --tool.");
+            Console.Out.WriteLine($"Removed {withdrawn}. To keep offering this tool, import the server again and name the tool with --tool.");
         }
 
         foreach (var skipped in result["skipped"]!.AsArray())
@@ -218,12 +224,12 @@ internal static class ToolsCommand
         by.AcceptOnlyFromAmong("tool", "buyer", "day");
         var since = new Option<DateOnly?>("--since")
         {
-            Description = "Only include income from this UTC date on, such as 2026-12-31 (default: all time).",
+            Description = "Only include income earned on or after this UTC date, such as 2026-12-31 (default: all time).",
             CustomParser = ParseDate,
         };
         var limit = new Option<int>("--limit")
         {
-            Description = "The maximum number of rows. The largest amounts or the newest days are shown.",
+            Description = "The maximum number of rows. Shows the rows with the largest amounts, or the newest days with --by day.",
             DefaultValueFactory = _ => 100,
         };
         return new Command("income", "Show this peer's income, net of refunds.") { by, since, limit }.WithApiCall(
@@ -262,7 +268,7 @@ internal static class ToolsCommand
 
     private static Option<string> CreatePriceOption()
     {
-        var price = new Option<string>("--price") { Description = "The price per call, in USDC (default: free for a new tool)." };
+        var price = new Option<string>("--price") { Description = "The price per call, in USDC. Without this option, a new tool is free." };
         price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         return price;
     }

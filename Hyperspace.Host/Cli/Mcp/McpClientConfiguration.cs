@@ -32,7 +32,9 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
         }
         catch (JsonException e)
         {
-            throw new CommandException($"Cannot update {File} without losing content ({e.Message}). Add the entry shown above manually.");
+            throw new CommandException(
+                $"Cannot update {File} without losing some of its content. Add the entry shown above to the file manually. Reason: {e.Message}"
+            );
         }
 
         if (configuration[ServersProperty] is not JsonObject servers)

@@ -48,7 +48,9 @@ internal static class McpCommand
     public static Option<string[]> CreatePinOption() =>
         new("--pin")
         {
-            Description = "Expose a network tool as a separate MCP tool, in addition to call_tool. Use the ID shown by 'hyperspace discover'. Can be repeated.",
+            Description =
+                "Show a tool from the network directly in the MCP client's tool list, in addition to the generic call_tool. "
+                + "Use the ID shown by 'hyperspace discover'. Can be repeated.",
             DefaultValueFactory = _ => [],
         };
 }

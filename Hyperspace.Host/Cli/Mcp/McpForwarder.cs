@@ -92,7 +92,7 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
             if (attempt == MaxAttempts || (mayHaveArrived && !IsIdempotent(message, method)))
             {
                 throw new PeerUnreachableException(
-                    $"The connection to the peer at {peer.Url} was lost ({failure.Message}). Call the status tool before you retry the call."
+                    $"The connection to the peer at {peer.Url} was lost ({failure.Message}). Check the peer with the status tool before you retry."
                 );
             }
 

@@ -16,7 +16,7 @@ internal static class McpInstallCommand
         var names = string.Join(", ", McpClientConfiguration.All.Select(c => c.Name));
         var client = new Argument<string?>("CLIENT")
         {
-            Description = $"The client to configure: {names} (default: print an entry for any client).",
+            Description = $"The MCP client to configure: {names}. If omitted, prints a generic configuration entry that works with any client.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var yes = new Option<bool>("--yes", "-y") { Description = "Write the configuration without asking for confirmation." };

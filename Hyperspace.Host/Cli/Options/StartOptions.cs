@@ -65,7 +65,8 @@ internal sealed class StartOptions
     private readonly ModelEndpointOption _reflector = new(
         "--reflector",
         "REFLECTOR",
-        "The model that derives lessons from this peer's runs. Without a model, lessons come from comparing and counting runs."
+        "The language model that derives lessons from this peer's runs. "
+            + "Without a model, the peer derives lessons by comparing runs and counting their outcomes."
     );
 
     private readonly ModelEndpointOption _planner = new(

@@ -53,7 +53,7 @@ internal static partial class LocalUserIdentifiers
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            Console.Error.WriteLine($"Cannot read {path}, so names in that file will not be redacted: {e.Message}");
+            Console.Error.WriteLine($"Cannot read the Git configuration {path}, so the names in it will not be redacted from shared data. Reason: {e.Message}");
             return [];
         }
     }

@@ -35,7 +35,8 @@ internal sealed partial class ExportFailureListener(ILogger<ExportFailureListene
     [LoggerMessage(
         EventId = 4007,
         Level = LogLevel.Warning,
-        Message = "Telemetry export to {Collector} failed: {Reason}. Check OTEL_EXPORTER_OTLP_ENDPOINT, …_PROTOCOL and …_HEADERS{More}"
+        Message = "Telemetry export to {Collector} failed: {Reason}. "
+            + "Check OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_PROTOCOL and OTEL_EXPORTER_OTLP_HEADERS{More}"
     )]
     private partial void LogFailed(string collector, string? reason, string more);
 }

@@ -86,7 +86,7 @@ internal sealed record OtlpSettings(Uri Endpoint, bool IsHttp, IReadOnlyList<(st
 
         if (setting.Text.Length > 0)
         {
-            warn($"Invalid {setting.Name}={setting.Text}: expected a number of milliseconds. Using {DefaultTimeoutMilliseconds}");
+            warn($"Invalid {setting.Name}={setting.Text}: expected a number of milliseconds. Using {DefaultTimeoutMilliseconds} ms");
         }
 
         return DefaultTimeoutMilliseconds;

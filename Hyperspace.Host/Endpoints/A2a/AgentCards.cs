@@ -36,7 +36,7 @@ internal static class AgentCards
                         ["id"] = "any",
                         ["name"] = "Any task",
                         ["description"] =
-                            "Describe the task. Set metadata.taskType, such as \"research\", to select which agents can do it. "
+                            "Describe the task. To limit which agents can do the task, set metadata.taskType to a type such as \"research\". "
                             + "Set metadata.budget to the maximum cost in USDC.",
                         ["tags"] = new JsonArray("delegation"),
                     }

@@ -32,7 +32,8 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         if (body.FindString("on_completion") == "delete" && threadId is not null)
         {
             throw AgentProtocolException.Invalid(
-                "\"on_completion\":\"delete\" is not supported for a run in a thread. Delete the thread after reading the result, or run without a thread."
+                "\"on_completion\":\"delete\" is not supported for a run in a thread. "
+                    + "Delete the thread yourself after you read the result, or create the run without a thread."
             );
         }
 

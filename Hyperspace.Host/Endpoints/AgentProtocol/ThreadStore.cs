@@ -168,7 +168,8 @@ internal sealed partial class ThreadStore
         if (bytes.Length > ThreadLimits.MaxThreadBytes)
         {
             throw AgentProtocolException.Invalid(
-                $"The thread's data is {bytes.Length} bytes; the maximum is {ThreadLimits.MaxThreadBytes}. Put large data in the store instead."
+                $"The thread's data is {bytes.Length} bytes; the maximum is {ThreadLimits.MaxThreadBytes}. "
+                    + $"Put large data in the key-value store (/store/items) instead."
             );
         }
 

@@ -127,7 +127,7 @@ internal sealed class PayServer : IAsyncDisposable
             await WriteProblemAsync(
                 context,
                 HttpStatusCode.TooManyRequests,
-                "Too many requests from this address, or the server is at capacity. Retry in one second."
+                "Too many requests from your IP address, or the server is at capacity. Retry in one second."
             );
             return;
         }
@@ -170,7 +170,8 @@ internal sealed class PayServer : IAsyncDisposable
             await WriteProblemAsync(
                 context,
                 HttpStatusCode.GatewayTimeout,
-                "The request timed out, but the tool is still running. Resend the same request with the same credential. You will not be charged again."
+                "The request timed out, but the tool is still running. To get the result, resend the request with the same payment credential. "
+                    + "You will not be charged again."
             );
         }
         catch (OperationCanceledException)

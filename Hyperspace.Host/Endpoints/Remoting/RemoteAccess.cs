@@ -148,8 +148,8 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
         catch (Exception e) when (e is not CommandException)
         {
             throw new CommandException(
-                $"Cannot listen for remote actor systems on {endpoint.Host}:{endpoint.Port}: {e.GetBaseException().Message} Pass another address "
-                    + $"with --akka-listen."
+                $"Cannot listen for remote actor systems on {endpoint.Host}:{endpoint.Port}. Pass another address with --akka-listen. "
+                    + $"Reason: {e.GetBaseException().Message}"
             );
         }
 

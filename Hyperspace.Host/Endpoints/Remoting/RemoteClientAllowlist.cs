@@ -47,7 +47,9 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
         }
         catch (CryptographicException e)
         {
-            throw new CommandException($"{path} is corrupt: {e.Message} Restore it from a backup, or delete it and create new keys for all actor systems.");
+            throw new CommandException(
+                $"{path} is corrupt. Restore the file from a backup, or delete it and create new keys for all remote actor systems. Reason: {e.Message}"
+            );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -68,7 +70,9 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
         }
         catch (JsonException e)
         {
-            throw new CommandException($"{_clientsFile} is corrupt: {e.Message} Delete it, then add each remote actor system to the allowlist again.");
+            throw new CommandException(
+                $"{_clientsFile} is corrupt. Delete the file, then add each remote actor system to the allowlist again. Reason: {e.Message}"
+            );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -97,7 +101,8 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
         if (!clients.TryAdd(name, key.RawData))
         {
             throw new CommandException(
-                $"An actor system named '{name}' is already allowed. Choose another name, or run 'hyperspace akka withdraw' for the existing name first."
+                $"An actor system named '{name}' is already allowed. "
+                    + $"Choose another name, or first revoke that system's access with 'hyperspace akka withdraw'."
             );
         }
 

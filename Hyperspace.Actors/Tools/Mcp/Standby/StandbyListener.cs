@@ -48,7 +48,7 @@ internal sealed class StandbyListener(StandbyProcesses processes, ProcessStatus 
         catch (SocketException e)
         {
             throw new IOException(
-                $"Could not listen for followers on {endpoint.Host}:{endpoint.Port}: {e.Message}. Specify another address with --cluster-listen.",
+                $"Could not listen for followers on {endpoint.Host}:{endpoint.Port}. Specify another address with --cluster-listen. Reason: {e.Message}",
                 e
             );
         }

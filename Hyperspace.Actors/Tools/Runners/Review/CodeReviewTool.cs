@@ -102,8 +102,8 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
                 null,
                 ToolRunResult.Failure(
                     ErrorCodes.ToolFailed,
-                    $"Could not fetch {request.DiffUrl}. {refusal!.Message} Check that this machine is online and the repository is public, or pass the "
-                        + $"change as diff."
+                    $"Could not fetch {request.DiffUrl}. Check that this machine is online and the repository is public, or pass the change as diff "
+                        + $"text. Reason: {refusal!.Message}"
                 )
             );
         }
