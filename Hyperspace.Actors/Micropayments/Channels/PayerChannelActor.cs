@@ -109,6 +109,11 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         {
             AwaitRefund(last.RequestId, last.SessionId);
         }
+        else
+        {
+            // No refund can have been missed. Checking later would query calls that succeeded, and a payee that has since crashed would refund them as lost.
+            _hasSeenRefunds = true;
+        }
 
         foreach (var requestId in State.InFlight.Keys.Concat(State.AwaitedRefunds.Keys.Where(id => !State.InFlight.ContainsKey(id))))
         {
